@@ -61,8 +61,15 @@ Result<bool> copy_from_cluster(EngineClient& engine, const layers::BlockArchive&
     if (!copied.ok()) return true;
     has_bases = has_bases && flag_at(*copied, "/HasBase");
   }
-  // An image of a new name may have the layers of any other.
-  if (!has_bases) (void)ask_for_layers(engine, {{"copy", "1"}, {"used", "1"}}, kBaseCopyTimeoutMs);
+  ES_TRY(const bool is_still_incomplete, lacks_layers(engine, archive));
+  if (!is_still_incomplete) return false;
+  // One repository may have several programs, as in shop:api-2 and shop:web-2. An image of a new
+  // repository may have the layers of any other.
+  LayersQuery in_use{{"copy", "1"}, {"used", "1"}};
+  if (has_bases) {
+    for (const std::string& name : contents.names) in_use.emplace_back("names", name);
+  }
+  (void)ask_for_layers(engine, in_use, kBaseCopyTimeoutMs);
   return lacks_layers(engine, archive);
 }
 

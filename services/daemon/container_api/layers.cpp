@@ -121,6 +121,8 @@ void find_bases(const CallPtr& call, const std::set<std::string>& names) {
   std::vector<ports::PullRequest> bases;
   for (const std::string& name : call->flag("used") ? names_in_use(*tables) : names) {
     if (bases.size() >= kMaxBaseImages) break;
+    if (!names.empty() && std::ranges::count(names, repository_of(name), repository_of) == 0)
+      continue;
     for (auto& base : base_in_cluster(call->cluster, name, call->host.board().platform))
       bases.push_back(std::move(base));
   }

@@ -96,6 +96,25 @@ def test_whichever_manager_asks(lab, name):
     assert len(last) == 3 and sum(last) < SMALL_BYTES
 
 
+def test_two_programs_in_one_repository(lab):
+    def release(build):
+        services, flags = {}, []
+        for name in ("api", "web"):
+            tag = f"firm:{name}-{build}"
+            flags += "-i", lab.write(f"{name}.tar", archive_of_layers([release_layer(files_of(name), build)], tag))
+            services[name] = {"image": tag, "command": SLEEPER, "deploy": {"replicas": 0}}
+        publish(lab, *flags, "-s", "firm=" + lab.write("firm/firm.json", json.dumps({"services": services})))
+    release(1)
+    tick(lab)
+    api = lab["m1"].get("/images/firm:api-1/json")["Id"]
+
+    def lacking():
+        return [name for name in ("m2", "m3") if all(one["Id"] != api for one in lab[name].get("/images/json"))]
+    wait_for("the second copy", lambda: len(lacking()) < 2)
+    release(2)
+    assert sum(tick(lab, min(lacking(), default="m2"))) < 4 * FILE_BYTES
+
+
 def test_platforms_and_bound_directory(lab):
     for name, content in files_of("bound"):
         lab.write(f"project/{name}", content)
