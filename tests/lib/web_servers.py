@@ -25,6 +25,7 @@ http {{
     location /slow/ {{ alias {root}/; limit_rate 300k; }}
     location /whole/ {{ alias {root}/; max_ranges 0; }}
     location /private/ {{ alias {root}/; auth_basic lab; auth_basic_user_file {home}/users; }}
+    location /noisy/ {{ alias {root}/; if ($connection_requests ~ [02468]$) {{ rewrite ^ /noise last; }} }}
     location ~ ^/redirected/(.*) {{ return 302 /$1; }}
     location ~ ^/downgraded/(.*) {{ return 302 http://$host:8080/$1; }}
     location ~ ^/moved/(.*) {{ return 302 /private/$1; }}

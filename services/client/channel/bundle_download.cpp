@@ -207,8 +207,8 @@ Status BundleDownload::receive_whole_file(const bundle::Part& wanted, Body& body
   return {};
 }
 
-// Bytes from an earlier request may have suffered from a power cut, or from a file that has been
-// repaired since. So only a download from the start shows that the server's file is damaged.
+// Wrong bytes may come from a power cut, a fault on the way, or a file that has been repaired since.
+// So only a second request, from the start, shows that the server's file is damaged.
 Status BundleDownload::try_part(const bundle::Part& part, uint64_t offset) {
   ES_TRY(const os::FileHandle file, open_file_of(part));
   auto begin = static_cast<uint64_t>(lseek(file.get(), 0, SEEK_END));
@@ -217,13 +217,13 @@ Status BundleDownload::try_part(const bundle::Part& part, uint64_t offset) {
     if (ftruncate(file.get(), 0) != 0) return os::os_error("cannot write to " + directory());
     begin = 0;
   }
-  for (;; begin = 0) {
+  for (bool is_second = false;; is_second = true, begin = 0) {
     ES_TRY(Body body, request(part, offset, begin, part.size_bytes));
     if (body.is_whole_file()) return receive_whole_file(part, body);
     ES_TRY(const bool matches, receive_rest(part, begin, body));
     body.finish();
     if (matches) return {};
-    if (begin == 0) return mismatch(part, body);
+    if (is_second) return mismatch(part, body);
   }
 }
 

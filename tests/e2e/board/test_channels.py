@@ -227,7 +227,7 @@ def test_change_between_attempts(lab, channel):
 
 
 def test_refused(lab, channel):
-    """A bad file changes nothing but the problem, which a good one ends. It is downloaded at most once."""
+    """A bad file changes nothing but the problem, which a good one ends. Only one run downloads it, and asks twice for wrong bytes."""
     older = channel.create(web=service("0"))
     channel.publish(web=service("1"))
     expect(channel.tick(), 0, "Applied bundle")
@@ -243,7 +243,7 @@ def test_refused(lab, channel):
         expect(channel.tick(), 1, reason)
         assert channel.tick() == (0, "")
         assert reason in channel.problems()["bundle-refused"]
-        assert len(downloads(lab)) == (reason == "is damaged")
+        assert len(downloads(lab)) == (2 if reason == "is damaged" else 0)
         assert len(channel.releases()) == 1 and not channel.download().exists() and not channel.is_claimed()
     expect(channel.apply(), 1, "is damaged")
     channel.publish(good)

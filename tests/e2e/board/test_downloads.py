@@ -156,6 +156,13 @@ def test_damaged_block_on_the_server(lab):
     assert tick(lab, text="") == [0] and "changed" not in lab["m1"].es("image", "ls")
 
 
+def test_bytes_changed_on_the_way(lab):
+    """Every second response of a connection is from a copy in which the stack and the last blocks are wrong."""
+    content = publish(lab, *image(lab, "noisy", 1, runs=True), *stack(lab, "noisy:1")).read_bytes()
+    lab.www.publish("noise", content[:-3000].replace(b'"V=', b'"W=', 1) + b"x" * 3000)
+    tick(lab, base=f"{lab.www.nginx}/noisy")
+
+
 def test_file_replaced_in_the_middle(lab):
     """It is overwritten in place, which is no reason to refuse the new one."""
     old = publish(lab, *image(lab, "old", 1)).read_bytes()
