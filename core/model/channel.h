@@ -146,6 +146,8 @@ struct Channel {
   std::vector<NodeId> kept_nodes = {};  // which that bundle has not removed
   // The last lines of the task that has failed the last bundle; only with the setting report-logs.
   std::string output = {};
+  // The stacks that the last bundle has left unchanged during the trial of an earlier release.
+  std::vector<std::string> unproven_stacks = {};
 
   // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
   bool needs_manager_for(const BundleId& bundle) const {
@@ -159,9 +161,10 @@ struct Channel {
       field(5, "Outcome", &Channel::outcome), field(6, "Cause", &Channel::cause),
       field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
       field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
-      field(11, "Deployed", &Channel::has_deployed), field(25, "Settings", &Channel::settings),
-      field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes),
-      field(35, "Output", &Channel::output));
+      field(11, "Deployed", &Channel::has_deployed),
+      field(12, "UnprovenStacks", &Channel::unproven_stacks),
+      field(25, "Settings", &Channel::settings), field(26, "Configured", &Channel::configured),
+      field(27, "KeptNodes", &Channel::kept_nodes), field(35, "Output", &Channel::output));
   bool operator==(const Channel&) const = default;
 };
 

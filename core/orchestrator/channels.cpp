@@ -72,6 +72,7 @@ void make_last(Channel& channel, const BundleId& bundle) {
     channel.interruption_count = 0;
   channel.output.clear();
   if (std::exchange(channel.last, bundle) == bundle) return;
+  channel.unproven_stacks.clear();
   if (bundle.is_newer_than(channel.configured)) channel.kept_nodes.clear();
   std::erase_if(channel.problems,
                 [](const ChannelProblem& one) { return one.fault != BundleFault::kPending; });
@@ -274,27 +275,39 @@ Status check_bundle_release(const state::Draft& draft, const ReleaseOrigin& orig
   return precondition("stack " + stack + " has a later release than the site's first bundle");
 }
 
-void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin, bool has_releases) {
+void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin,
+                   const std::set<std::string>& stacks, bool has_releases) {
   Channel channel = channel_named(draft.cluster()->channels, origin.bundle->series);
   const BundleId bundle = bundle_of(origin);
   channel.has_deployed = true;
   if (bundle.digest == channel.last.digest || bundle.is_newer_than(channel.last)) {
     make_last(channel, bundle);
+    channel.unproven_stacks.clear();
+    for (const auto& [stack, release] : newest_releases(draft)) {
+      if (stacks.contains(stack) && release->trial.state == TrialState::kRunning)
+        channel.unproven_stacks.push_back(stack);
+    }
     has_releases ? set_outcome(channel, BundleOutcome::kDeploying) : mark_applied(channel);
   }
   put_channel(draft, std::move(channel));
   if (!bundle.is_first()) retire_first_bundles(draft);
 }
 
-// A release can fail its trial after a later bundle has left its stack as it was. The site then
-// does not run that bundle either.
+// A release can fail its trial after a later bundle has come. If that has the same version of the
+// stack, the site does not run it either.
 void fail_bundle(state::Draft& draft, const ReleaseOrigin& origin, const std::string& cause) {
   Channel channel = channel_named(draft.cluster()->channels, origin.bundle->series);
-  if (channel.running.digest == origin.request_id)
+  const auto goes_back = [&](const std::string& stack) {
+    const Releases releases = releases_of(draft, stack);
+    return !releases.empty() && releases.back()->origin.request_id == origin.request_id;
+  };
+  const bool fails_last = channel.last.digest == origin.request_id ||
+                          std::ranges::any_of(channel.unproven_stacks, goes_back);
+  if (channel.previous.digest == origin.request_id) channel.previous = {};
+  if (channel.running.digest == origin.request_id ||
+      (fails_last && channel.running == channel.last))
     channel.running = std::exchange(channel.previous, {});
-  if (channel.last.digest == origin.request_id || channel.outcome == BundleOutcome::kApplied ||
-      channel.outcome == BundleOutcome::kDeploying)
-    set_outcome(channel, BundleOutcome::kFailed, cause);
+  if (fails_last) set_outcome(channel, BundleOutcome::kFailed, cause);
   put_channel(draft, std::move(channel));
 }
 

@@ -3,6 +3,9 @@
 // outcome is. Managers do the I/O, and only the leader gives a verdict. None of these functions
 // writes to the draft unless a row changes.
 
+#include <set>
+#include <string>
+
 #include "core/orchestrator/commands/command.h"
 
 namespace es::orchestrator {
@@ -17,8 +20,9 @@ Status update_channel(const UpdateChannel& command, state::Draft& draft,
 // kPrecondition, kInvalid, kLimit.
 Status check_bundle_release(const state::Draft& draft, const ReleaseOrigin& origin,
                             const std::string& stack);
-// `has_releases` is false if the bundle changes no stack.
-void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin, bool has_releases);
+// `stacks` are all that the bundle has. `has_releases` is false if it changes no stack.
+void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin,
+                   const std::set<std::string>& stacks, bool has_releases);
 void fail_bundle(state::Draft& draft, const ReleaseOrigin& origin, const std::string& cause);
 
 // Gives each bundle its outcome whose roll-out or releases have ended.

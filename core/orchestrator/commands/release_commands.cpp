@@ -285,7 +285,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     accepted[requested.stack] = std::move(release);
   }
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
-  if (origin.bundle) accept_bundle(draft, origin, !accepted.empty());
+  if (origin.bundle) accept_bundle(draft, origin, stacks, !accepted.empty());
   return result;
 }
 

@@ -187,7 +187,13 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
                "on " + bundle.node + ": sudo edgeswarm bundle apply --name {}");
 }
 
-void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
+bool has_failed_channel(const Overview& overview, const StackOverview& stack) {
+  return stack.origin.bundle && std::ranges::any_of(overview.channels, [&](const auto& one) {
+           return one.name == stack.origin.bundle->series && one.outcome == BundleOutcome::kFailed;
+         });
+}
+
+void check_stack(const Overview& overview, const StackOverview& stack, std::vector<Problem>& all) {
   if (stack.is_stopped) return;
   const Findings found(all, "stack", stack.name);
   const std::string release = "release " + std::to_string(stack.release);
@@ -202,7 +208,7 @@ void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
                    " has run for more than ten minutes",
                "edgeswarm service logs " + stack.slow_steps.front());
   // The crash loop of a first release goes on, and a failed bundle has a problem of its own.
-  const bool is_reported = stack.is_first || stack.origin.bundle;
+  const bool is_reported = stack.is_first || has_failed_channel(overview, stack);
   if (stack.phase == ReleasePhase::kFailed && stack.trial == TrialState::kFailed &&
       stack.kept.empty() && !is_reported)
     found.error("release-failed", release + " has failed its trial, and went back: " + stack.cause,
@@ -237,7 +243,7 @@ void find_problems(Overview& overview) {
   if (overview.backup) check_backup(*overview.backup, all);
   for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
-  for (const StackOverview& stack : overview.stacks) check_stack(stack, all);
+  for (const StackOverview& stack : overview.stacks) check_stack(overview, stack, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);
   for (const AlertOverview& alert : overview.alerts) check_alert(alert, all);
