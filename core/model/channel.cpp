@@ -31,4 +31,12 @@ Channel channel_named(const std::vector<Channel>& channels, const std::string& n
   return found == channels.end() ? Channel{name} : *found;
 }
 
+bool yields_to_later_upgrade(const std::vector<Channel>& channels, const BundleId& bundle) {
+  return bundle.is_first() && std::ranges::any_of(channels, [&](const Channel& one) {
+           const bool is_sound =
+               one.upgrade.is_complete || one.outcome == BundleOutcome::kUpgrading;
+           return is_sound && one.upgrade.bundle != bundle.digest;
+         });
+}
+
 }  // namespace es

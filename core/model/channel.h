@@ -171,6 +171,10 @@ struct Channel {
 // Returns the channel of this name, or a new one if there is none.
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name);
 
+// Returns true if `bundle` is that of the cards, and a later one has begun a roll-out that has not
+// failed. The cluster keeps only one roll-out for the boards that come later.
+bool yields_to_later_upgrade(const std::vector<Channel>& channels, const BundleId& bundle);
+
 enum class ChannelAction : uint8_t {
   kClaim = 0,       // The node is going to download the bundle.
   kUnclaim = 1,     // The node's source no longer has the bundle that it has claimed.

@@ -101,6 +101,8 @@ Status check_turn(const UpdateChannel& command, const Channel& channel, const st
 Status begin_channel_upgrade(const UpdateChannel& command, Channel& channel, state::Draft& draft,
                              const CommandContext& context) {
   if (!is_digest(command.upgrade.contents)) return invalid("the upgrade needs a digest");
+  if (yields_to_later_upgrade(draft.cluster()->channels, command.bundle))
+    return precondition("the cluster has a later upgrade than the site's first bundle");
   for (const Channel& other : draft.cluster()->channels) {
     if (other.name == channel.name || other.outcome != BundleOutcome::kUpgrading) continue;
     if (!other.last.is_first())

@@ -237,7 +237,9 @@ Result<bool> Installer::is_new_for_cluster() const {
 // Returns true if the leader is rolling out the program or the system of this bundle.
 Result<bool> Installer::start_roll_out(const Json& info) {
   ES_TRY(const bool is_new, is_new_for_cluster());
-  ES_TRY(const Channel channel, fetch_channel(engine_, manifest_.name));
+  ES_TRY(const auto channels, fetch_channels(engine_));
+  if (yields_to_later_upgrade(channels, id_)) return false;
+  const Channel channel = channel_named(channels, manifest_.name);
   if (channel.last == id_) {
     if (channel.outcome == BundleOutcome::kUpgrading) return true;
     if (channel.outcome == BundleOutcome::kUpgraded || !is_new) return false;
