@@ -19,7 +19,7 @@ constexpr Duration kDefaultAlertDelay = minutes(2);  // above the reboot of a bo
 struct AlertReceiver {
   uint64_t id = 0;  // from 1; never used again
   std::string name;
-  std::string site;  // SiteIdentity::name, or a manager's host name while there is none
+  std::string site;  // the name by which messages call the cluster
   // The API never returns these three, and no log has them.
   std::string url;
   std::vector<std::string> headers = {};  // "Name: value"

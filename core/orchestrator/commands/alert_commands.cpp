@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/printable.h"
-#include "core/orchestrator/commands/site_commands.h"
 
 namespace es::orchestrator {
 
@@ -47,13 +46,6 @@ Status replace_series(const UpdateAlerts& command, AlertSettings& settings,
   return {};
 }
 
-// A new name would make the site refuse its own bundles, so an alert only gives the first one.
-Status name_site_once(const std::string& name, Cluster& cluster) {
-  if (cluster.site.name.empty() || cluster.site.name == name) return set_site_name(name, cluster);
-  return conflict("this site has the name " + cluster.site.name +
-                  "; leave out --site, or rename it with `edgeswarm site key --name`");
-}
-
 }  // namespace
 
 Result<CommandResult> update_alerts(const UpdateAlerts& command, state::Draft& draft,
@@ -67,9 +59,6 @@ Result<CommandResult> update_alerts(const UpdateAlerts& command, state::Draft& d
     settings.receivers.back().id = ++settings.last_id;
   }
   if (!command.series.empty()) ES_CHECK(replace_series(command, settings, result.warnings));
-  if (const std::string site = command.site.empty() ? cluster.site.name : command.site;
-      !site.empty())
-    ES_CHECK(name_site_once(site, cluster));
   const auto is_removed = [&](const AlertReceiver& one) { return one.name == command.removed; };
   if (!command.removed.empty() && std::erase_if(settings.receivers, is_removed) == 0)
     return not_found("alert " + one_line(command.removed.substr(0, kMaxAlertNameBytes)) +

@@ -305,12 +305,11 @@ struct UpdateAlerts {
   // Unless it is empty, `of_series` replaces the receivers that this series of bundles has brought.
   std::string series = {};
   std::vector<AlertReceiver> of_series = {};
-  std::string site = {};  // names a site that has no name; kConflict if it has another
 
   static constexpr auto kFields = field_list(
       field(1, "Added", &UpdateAlerts::added), field(2, "Removed", &UpdateAlerts::removed),
       field(3, "Silence", &UpdateAlerts::silence), field(4, "Series", &UpdateAlerts::series),
-      field(5, "OfSeries", &UpdateAlerts::of_series), field(6, "Site", &UpdateAlerts::site));
+      field(5, "OfSeries", &UpdateAlerts::of_series));
   bool operator==(const UpdateAlerts&) const = default;
 };
 
@@ -318,8 +317,8 @@ struct UpdateAlerts {
 struct UpdateSite {
   std::string name = {};
   std::optional<SiteKey> fresh_key = {};  // becomes the current key
-  std::string used_key =
-      {};  // A bundle for this public key was opened, so earlier keys are erased.
+  // A bundle for this public key was opened, so earlier keys are erased.
+  std::string used_key = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &UpdateSite::name), field(2, "FreshKey", &UpdateSite::fresh_key),

@@ -4,18 +4,15 @@
 
 namespace es::orchestrator {
 
-Status set_site_name(const std::string& name, Cluster& cluster) {
-  ES_CHECK(check_site_name(name));
-  cluster.site.name = name;
-  for (AlertReceiver& receiver : cluster.alerts.receivers) receiver.site = name;
-  return {};
-}
-
 Result<CommandResult> update_site(const UpdateSite& command, state::Draft& draft,
                                   const CommandContext&) {
   if (!draft.cluster()) return not_found("this node is not part of a cluster");
   Cluster cluster = *draft.cluster();
-  if (!command.name.empty()) ES_CHECK(set_site_name(command.name, cluster));
+  if (!command.name.empty() && command.name != cluster.site.name) {
+    ES_CHECK(check_site_name(command.name));
+    cluster.site.name = command.name;
+    for (AlertReceiver& receiver : cluster.alerts.receivers) receiver.site = command.name;
+  }
   std::vector<SiteKey>& keys = cluster.site.keys;
   const auto used = std::ranges::find(keys, command.used_key, &SiteKey::public_key);
   if (used != keys.end()) keys.erase(keys.begin(), used);

@@ -9,7 +9,4 @@ namespace es::orchestrator {
 Result<CommandResult> update_site(const UpdateSite& command, state::Draft& draft,
                                   const CommandContext& context);
 
-// Gives the name to the site and to its alerts. Errors: kInvalid.
-Status set_site_name(const std::string& name, Cluster& cluster);
-
 }  // namespace es::orchestrator

@@ -16,7 +16,7 @@ struct AlertRequest {
   std::string url;
   std::vector<std::string> headers;  // "Name: value"
   std::string body_template;         // empty: the default body
-  std::string site;  // names a site that has no name; otherwise it must be empty, or that name
+  std::string site;  // empty: the name of the site, or as in the other alerts, or the host name
   std::optional<uint32_t> delay_s;  // for which a problem must last; default: 2 minutes
   std::optional<uint32_t> heartbeat_interval_s;  // the URL gets heartbeats instead of alerts
 

@@ -49,15 +49,15 @@ TEST_CASE_FIXTURE(SiteKeysRig, "a site keeps the key in use until a later one is
   CHECK(keys_after({.used_key = "e"}) == "e");
 }
 
-TEST_CASE_FIXTURE(SiteKeysRig, "a site and its alerts have one name") {
+TEST_CASE_FIXTURE(SiteKeysRig, "a site gives a new name to its alerts, and takes none from them") {
   REQUIRE(run(UpdateAlerts{.added = alert("a")}).ok());
   CHECK(draft.cluster()->site.name == "");
-  REQUIRE(run(UpdateAlerts{.added = alert("b"), .site = "farm"}).ok());
-  CHECK(run(UpdateAlerts{.added = alert("c"), .site = "barn"}).error().code == Errc::kConflict);
   CHECK_FALSE(run(UpdateSite{.name = "../barn"}).ok());
   REQUIRE(run(UpdateSite{.name = "barn"}).ok());
-  REQUIRE(run(UpdateAlerts{.added = alert("c")}).ok());
-  for (const AlertReceiver& one : draft.cluster()->alerts.receivers) CHECK(one.site == "barn");
+  REQUIRE(run(UpdateAlerts{.added = alert("b")}).ok());
+  REQUIRE(run(UpdateSite{.name = "barn"}).ok());
+  CHECK(draft.cluster()->alerts.receivers[0].site == "barn");
+  CHECK(draft.cluster()->alerts.receivers[1].site == "pi-1");
 }
 
 TEST_CASE_FIXTURE(SiteKeysRig,

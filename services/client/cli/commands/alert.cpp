@@ -29,7 +29,8 @@ Result<int> alert_add(Call& call) {
                        "alert add alive --heartbeat 5m --url https://example.com/ping/a"});
   declare_alert(syntax, request);
   syntax.text(request.site, "site", "NAME",
-              "Give the site this name, if it has none (default: messages name this manager)");
+              "What messages call this cluster (default: the name of the site, or as in the other "
+              "alerts, or that of this manager)");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (request.url.empty()) return syntax.usage_error("--url is missing");

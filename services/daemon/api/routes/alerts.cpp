@@ -26,10 +26,15 @@ std::string origin_of_url(std::string_view url) {
 
 void list_alerts(const CallPtr& call) { call->reply(json::write(alert_overviews(*call))); }
 
-// The leader puts the name of the site in, if there is one.
-Result<AlertReceiver> checked_receiver(const Call& call, const schema::AlertRequest& request) {
+std::string default_alert_site(const Call& call) {
+  const state::Ref<Cluster> cluster = call.cluster.cluster_row();
+  if (cluster && !cluster->site.name.empty()) return cluster->site.name;
   const std::vector<AlertReceiver> others = alert_settings(call).receivers;
-  const std::string site = others.empty() ? call.host.description().hostname : others.back().site;
+  return others.empty() ? call.host.description().hostname : others.back().site;
+}
+
+Result<AlertReceiver> checked_receiver(const Call& call, const schema::AlertRequest& request) {
+  const std::string site = request.site.empty() ? default_alert_site(call) : request.site;
   ES_TRY(AlertReceiver receiver, status::receiver_of(request, site));
   ES_CHECK(call.monitor.check_receiver(receiver));
   return receiver;
@@ -38,7 +43,7 @@ Result<AlertReceiver> checked_receiver(const Call& call, const schema::AlertRequ
 void add_alert(const CallPtr& call) {
   ES_REPLY_TRY(const auto request, call, call->body_as<schema::AlertRequest>());
   ES_REPLY_TRY(const AlertReceiver receiver, call, checked_receiver(*call, request));
-  submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver, .site = request.site});
+  submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver});
 }
 
 // The body is a list of AlertRequest. It replaces the alerts that bundles of this name have brought.
