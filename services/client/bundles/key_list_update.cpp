@@ -31,9 +31,13 @@ Result<bundle::Trust> update_trust(EngineClient& engine, const config::Settings&
                                    std::string_view start) {
   const Result<Json> info = engine.get("/info");
   const std::string data_dir = info.ok() ? text_at(*info, "/DockerRootDir") : settings.data_dir;
-  ES_CHECK(upgrade::store_key_list(settings, data_dir, bundle::key_list_text(start)));
-  // The daemon finds the list on the disk. Without a leader, it tries again by itself.
-  if (info.ok() && !settings.root_key.empty()) static_cast<void>(offer_key_list(engine, "").ok());
+  const std::string_view text = bundle::key_list_text(start);
+  const Status stored = upgrade::store_key_list(settings, data_dir, text);
+  if (!info.ok()) ES_CHECK(stored);
+  // The daemon finds a stored list on the disk. Without a leader or without room, it tries again by
+  // itself. The command goes on, because the bundle may remove what has filled the disk.
+  if (info.ok() && !settings.root_key.empty())
+    static_cast<void>(offer_key_list(engine, stored.ok() ? "" : text).ok());
   return upgrade::read_trust(settings, data_dir);
 }
 

@@ -19,7 +19,7 @@ Result<bundle::KeyList> fetch_key_list(EngineClient& engine);
 Status offer_key_list(EngineClient& engine, std::string_view text);
 
 // On a board: takes a newer list from `start`, the untrusted first bytes of a bundle, and returns
-// whom the board trusts afterwards. It needs no daemon. Errors: kIo.
+// whom the board trusts afterwards. It needs no daemon. Errors: kIo, only without one.
 Result<bundle::Trust> update_trust(EngineClient& engine, const config::Settings& settings,
                                    std::string_view start);
 

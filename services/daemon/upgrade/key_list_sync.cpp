@@ -15,6 +15,24 @@ SignedKeyList stored_key_list(const config::Settings& settings, const std::strin
   return {list.version, std::move(list.text)};
 }
 
+struct NewestKeyList {
+  SignedKeyList list;
+  Status written = {};
+};
+
+// A list that cannot be written must still reach the other boards: a thief can fill a disk.
+NewestKeyList take_newest_key_list(const config::Settings& settings, const std::string& data_dir,
+                                   const std::vector<std::string>& texts) {
+  NewestKeyList newest{stored_key_list(settings, data_dir)};
+  for (const std::string& text : texts) {
+    if (settings.root_key.empty() || text == newest.list.text) continue;
+    const auto list = bundle::parse_key_list(text, settings.root_key);
+    if (list.ok() && list->version > newest.list.version)
+      newest = {{list->version, text}, upgrade::store_key_list(settings, data_dir, text)};
+  }
+  return newest;
+}
+
 bool may_bring_key_list(const api::Notification& notification) {
   const auto* event = std::get_if<state::Event>(&notification);
   return event != nullptr ? std::holds_alternative<state::Altered<Node>>(*event)
@@ -66,12 +84,13 @@ std::vector<std::string> KeyListSync::lists_after(uint64_t version) const {
 KeyListReport KeyListSync::report() const {
   const uint64_t version = list_of_cluster()->version;
   const bool reports_own = own_.version > version && member_.tables() == nullptr;
-  return {reports_own ? own_ : SignedKeyList(), own_.version < version};
+  return {reports_own ? own_ : SignedKeyList(), own_.version < version || !is_stored_};
 }
 
 bool KeyListSync::has_work() const {
   const SignedKeyList* const list = list_of_cluster();
   if (list == nullptr) return false;
+  if (!is_stored_) return true;
   if (member_.tables() != nullptr && own_.version > list->version) return true;
   return report() != member_.get()->node().description().key_list ||
          !lists_after(own_.version).empty();
@@ -87,20 +106,20 @@ void KeyListSync::check() {
 void KeyListSync::offer(std::string text, Done<void> done) {
   std::vector<std::string> texts = lists_after(0);
   texts.push_back(std::move(text));
-  jobs_.start<SignedKeyList>(
-      [&settings = settings_, texts](const loop::Job&) -> Result<SignedKeyList> {
-        const config::Settings current = reread_settings(settings);
-        for (const std::string& one : texts)
-          ES_CHECK(upgrade::store_key_list(current, settings.data_dir, one));
-        return stored_key_list(current, settings.data_dir);
+  texts.push_back(own_.text);
+  jobs_.start<NewestKeyList>(
+      [&settings = settings_, texts](const loop::Job&) -> Result<NewestKeyList> {
+        return take_newest_key_list(reread_settings(settings), settings.data_dir, texts);
       },
-      [this, done = std::move(done)](const Result<SignedKeyList>& stored) {
-        if (stored.ok() && stored->version > own_.version) {
-          log_.info("new list of signing keys", {{"version", stored->version}});
-          timer_.after({});  // after a success, the next list need not wait for the interval
+      [this, done = std::move(done)](const Result<NewestKeyList>& newest) {
+        if (!newest.ok()) return done(newest.error());
+        if (newest->list.version > own_.version) {
+          log_.info("new list of signing keys", {{"version", newest->list.version}});
+          timer_.after({});  // After a success, the next list need not wait for the interval.
         }
-        if (stored.ok()) own_ = *stored;
-        const Status written = stored.ok() ? Status() : stored.error();
+        const Status written = newest->written;
+        own_ = newest->list;
+        is_stored_ = written.ok();
         publish([written, done](const Status& sent) { done(written.ok() ? sent : written); });
       });
 }

@@ -36,7 +36,8 @@ class KeyListSync {
   const config::Settings& settings_;
   CurrentMember& member_;
   const Logger log_;
-  SignedKeyList own_;  // as last read from the disk
+  SignedKeyList own_;      // the newest that this board has verified
+  bool is_stored_ = true;  // false while the disk refuses it
   loop::Timer timer_;
   loop::Jobs jobs_;
   std::unique_ptr<api::Subscription> watch_;

@@ -221,7 +221,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (node.lacks_key_list)
     found.warn("key-list-missing",
                "it cannot verify or store the newest key list, so it may accept a revoked key",
-               "on {}: give edgeswarm.conf the root-key line of the other boards");
+               "on {}: check the root-key line of edgeswarm.conf, and the free space");
   if (!node.refused_ports.empty())
     found.error("port-in-use",
                 "another program uses " + joined_with(node.refused_ports, ", ") +

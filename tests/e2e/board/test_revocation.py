@@ -27,7 +27,7 @@ def lab(lab):
     laptop(lab, "bundle", "key", "root")
     laptop(lab, "bundle", "key", "new")
     lab.settings = laptop(lab, "bundle", "key", "stolen") + f"upgrade-trial = 1s\nbundle-url = {lab.www.nginx}/card\n"
-    for version, key in enumerate(("stolen.pub", "new.pub", "new.pub", "new.pub"), 1):
+    for version, key in enumerate(["stolen.pub"] + ["new.pub"] * 4, 1):
         signed = laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", key, "--version", version, f"{version}.list")
     lab.root_line = signed.splitlines()[-1] + "\n"
     lab.config = lab.write("card.conf", lab.settings + lab.root_line)
@@ -133,12 +133,25 @@ def test_an_upgrade_needs_the_list_and_can_bring_one(lab):
     await_list(lab["w1"], 4)
 
 
+def test_a_manager_that_cannot_store_a_list_passes_it_on(lab):
+    manager, directory = lab["m1"], f"{lab['m1'].data_dir}/bundles"
+    manager.machine.run("mount", "-o", "bind,ro", directory, directory)
+    publish(lab, create(lab, "new", 5, 1), "card")
+    release_after(lab, 1)
+    await_list(lab["w1"], 5)
+    wait_for("the problem", lambda: ("key-list-missing", "m1") in problems(manager))
+    manager.machine.run("umount", directory)
+    await_list(manager, 5)
+    wait_for("its end", lambda: ("key-list-missing", "m1") not in problems(manager))
+    assert release_after(lab, 1) == "5.1"
+
+
 def test_a_spare_card_gets_the_list_when_it_has_the_root_key(lab):
     spare = lab.board("spare", "--config", lab.write("spare.conf", lab.settings))
     spare.es("join", lab["m1"].es("join-token", "-q", "worker"))
     wait_for("the problem", lambda: ("key-list-missing", "spare") in problems(lab["m1"]))
     lab.write("spare.conf", lab.settings + lab.root_line)
-    await_list(spare, 4)
+    await_list(spare, 5)
     wait_for("its end", lambda: ("key-list-missing", "spare") not in problems(lab["m1"]))
     spare.power_off()
 
@@ -148,5 +161,5 @@ def test_a_worker_brings_the_list_back_after_a_restore(lab):
     destroy(manager)
     manager.power_on()
     manager.es("restore", *key_flags(lab), f"{lab.directory}/old.backup", timeout=180)
-    wait_for("the list in the cluster", lambda: manager.get("/edgeswarm/v1/key-list")["Version"] == 4, timeout=60)
+    wait_for("the list in the cluster", lambda: manager.get("/edgeswarm/v1/key-list")["Version"] == 5, timeout=60)
     expect_refused(manager, create(lab, "stolen", 1, 1, "--name", "other"), "older key list")
