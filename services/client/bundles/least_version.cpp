@@ -36,6 +36,14 @@ Status set_least_version(es::bundle::Manifest& manifest, const std::vector<Conte
   return invalid("--min-version must be a version such as 1.2");
 }
 
+void warn_of_old_program(const Console& console, const es::bundle::Manifest& manifest) {
+  for (const es::bundle::Part& part : manifest.parts) {
+    if (part.kind != es::bundle::PartKind::kProgram || part.version.empty()) continue;
+    const Status fits = check_least_version(manifest, "its program", part.version);
+    if (!fits.ok()) return console.err("WARNING: " + fits.error().message + "\n");
+  }
+}
+
 Status check_own_version(const es::bundle::Header& header) {
   ES_CHECK(check_least_version(header.manifest, "this node", es::version::kVersion));
   // A later version may know more time zones, for example.

@@ -13,6 +13,9 @@ namespace es::client::bundles {
 // adds no setting. Errors: kInvalid if it is no version.
 Status set_least_version(es::bundle::Manifest& manifest, const std::vector<Content>& contents);
 
+// Warns if a program of the bundle is too old for its stacks.
+void warn_of_old_program(const Console& console, const es::bundle::Manifest& manifest);
+
 // Checks that this program understands the whole bundle. Errors: kUnsupported.
 Status check_own_version(const es::bundle::Header& header);
 // Checks the managers that are up, each of which may lead. Errors: kUnsupported; those of the daemon.

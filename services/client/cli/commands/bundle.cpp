@@ -185,12 +185,14 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
   for (const bundle::Part& part : header.manifest.parts) {
     if (part.is_shared()) shared += bundle::shared_path(part).value_or("") + "\n";
   }
+  const std::string least = one_line(header.manifest.min_version);
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
   return pretty_line(
              0, "Name",
              header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
              kColumn) +
          site_line(header.manifest, kColumn) + site_change_lines(header.manifest, kColumn) +
+         (least.empty() ? "" : pretty_line(0, "Needs", "edgeswarm " + least, kColumn)) +
          pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) +
          key_list_lines(header.manifest.key_list, kColumn) + "\n" + table.render(columns) +
@@ -337,6 +339,7 @@ Result<int> bundle_create(Call& call) {
   ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
   ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
+  bundles::warn_of_old_program(call.console, written.header().manifest);
   call.console.out(written.header().digest + "\n");
   return kExitSuccess;
 }
