@@ -86,8 +86,8 @@ class Channel:
         self.configure(self.lab.www.nginx)
         return self.stored_bytes()
 
-    def stored_bytes(self):
-        return sum(512 * path.stat().st_blocks for path in self.download().glob("*"))
+    def stored_bytes(self, on="m1"):
+        return sum(512 * path.stat().st_blocks for path in self.download(on).glob("*"))
 
     def download(self, on="m1"):
         return pathlib.Path(self.lab[on].data_dir, "bundles", f"{self.name}.download")
@@ -205,9 +205,24 @@ def test_connection_lost(lab, channel):
     os.link(f"{lab.www.root}/{channel.name}", f"{lab.www.root}/open")
     channel.publish(content)
     os.truncate(f"{lab.www.root}/open", 0)  # nginx gives up on the file that it has open
-    assert b"Applied bundle" in run.communicate()[0]
+    output = b"".join(run.communicate())
+    assert b"Applied bundle" in output, output
     *_, first, second = downloads(lab)
     assert first[2] > 200_000 and first[2] + second[2] < len(content) + BLOCK_BYTES
+
+
+def test_election(lab, channel):
+    """One run outlasts the leader that has granted its claim."""
+    leader = lab.leader()
+    channel.publish()
+    channel.configure(f"{lab.www.nginx}/slow")
+    follower = "m2" if leader.name == "m1" else "m1"
+    run = channel.start_tick(follower)
+    wait_for("most of the bundle", lambda: channel.stored_bytes(follower) > 1_000_000)
+    with leader.frozen():
+        output = b"".join(run.communicate())
+    assert b"Applied bundle" in output, output
+    lab.wait_ready(list(lab.boards), 3)
 
 
 def test_change_between_attempts(lab, channel):
