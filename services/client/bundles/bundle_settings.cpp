@@ -18,24 +18,37 @@ namespace {
 // A new leader knows within this time whether a node is ready or down.
 constexpr Duration kNodeStateTimeout = minutes(2);
 
-// Returns false if the node is still there. The daemon demotes a manager, as for `node rm`.
-Result<bool> remove_if_down(const Console& console, EngineClient& engine, const std::string& id) {
-  for (Polling poll(kNodeStateTimeout); poll.next();) {
-    const Result<Json> node = engine.get("/nodes/" + id);
-    if (!node.ok() && node.error().code != Errc::kNotFound) return node.error();
-    // The daemon also finds a node by its name, which may look like an ID.
-    if (!node.ok() || text_at(*node, "/ID") != id) return true;
-    if (text_at(*node, "/Status/State") == "ready") return false;
-    if (text_at(*node, "/Status/State") != "down") continue;
-    const Result<Json> response = engine.remove("/nodes/" + id);
-    // The node has just returned, or is still being demoted. Neither may stop the rest of the bundle.
-    if (!response.ok() && response.error().code != Errc::kUnavailable) continue;
-    if (!response.ok()) return response.error();
-    print_warnings(console, parse_update_result(*response, id));
-    console.out("Removed node " + one_line(text_at(*node, "/Description/Hostname")) + "\n");
-    return true;
+// The daemon demotes a manager, as for `node rm`. Errors: kConflict if the node is ready; any other
+// may pass.
+Status remove_if_down(const Console& console, EngineClient& engine, const std::string& id) {
+  const Result<Json> node = engine.get("/nodes/" + id);
+  if (!node.ok() && node.error().code != Errc::kNotFound) return node.error();
+  // The daemon also finds a node by its name, which may look like an ID.
+  if (!node.ok() || text_at(*node, "/ID") != id) return {};
+  if (text_at(*node, "/Status/State") == "ready") return conflict("it is not down");
+  if (text_at(*node, "/Status/State") != "down") return unavailable("it is not down yet");
+  const Result<Json> response = engine.remove("/nodes/" + id);
+  if (!response.ok()) return unavailable(response.error().message);
+  print_warnings(console, parse_update_result(*response, id));
+  console.out("Removed node " + one_line(text_at(*node, "/Description/Hostname")) + "\n");
+  return {};
+}
+
+// Returns the nodes that stay. No fault here may stop the rest of the bundle.
+std::vector<NodeId> remove_dead_nodes(const Console& console, EngineClient& engine,
+                                      const std::vector<NodeId>& nodes) {
+  std::vector<NodeId> kept;
+  Polling poll(kNodeStateTimeout);
+  for (const NodeId node : nodes) {
+    Status removed = remove_if_down(console, engine, node.to_string());
+    while (!removed.ok() && removed.error().code != Errc::kConflict && poll.next())
+      removed = remove_if_down(console, engine, node.to_string());
+    if (removed.ok()) continue;
+    kept.push_back(node);
+    console.err("WARNING: node " + node.to_string() +
+                " stays: " + one_line(removed.error().message) + "\n");
   }
-  return false;
+  return kept;
 }
 
 }  // namespace
@@ -75,12 +88,7 @@ Status apply_settings(const Console& console, EngineClient& engine, const bundle
                         .reapplies = true,
                         .urls = manifest.urls,
                         .window = manifest.window};
-  for (const NodeId node : manifest.removed_nodes) {
-    ES_TRY(const bool is_gone, remove_if_down(console, engine, node.to_string()));
-    if (is_gone) continue;
-    command.kept_nodes.push_back(node);
-    console.err("WARNING: node " + node.to_string() + " is not down, so it stays\n");
-  }
+  command.kept_nodes = remove_dead_nodes(console, engine, manifest.removed_nodes);
   return understood.ok() ? update_channel(engine, command) : Status();
 }
 
