@@ -36,6 +36,7 @@ class ChannelCheck {
   // Which file is wanted.
   Result<bool> is_window_open() const;
   Status confirm_url(const Offer& offer);
+  Status confirm_urls(const Survey& found);
   // Whose turn it is.
   bool has_claim() const { return row_.claim && row_.claim->node == node_id_; }
   bool is_claim_overdue();
@@ -70,6 +71,10 @@ constexpr uint64_t kMaxFruitlessRuns = 12;
 // The same for a bundle that waits, at least a day. Another manager would download it in vain.
 constexpr uint64_t kMaxWaitingRuns = 96;
 
+bool is_source_down(const Error& error) {
+  return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
+}
+
 Status ChannelCheck::confirm_url(const Offer& offer) {
   const BundleId id = upgrade::bundle_id(offer.header);
   if (!offer.has_answered || options_.is_url_given || row_.configured.is_newer_than(id)) return {};
@@ -82,6 +87,15 @@ Status ChannelCheck::confirm_url(const Offer& offer) {
                                            .reapplies = true,
                                            .urls = places_.card_urls,
                                            .url = offer.source->url()});
+}
+
+// Only when a new file needs no manager is it known that its rest is as good as its header.
+Status ChannelCheck::confirm_urls(const Survey& found) {
+  if (row_.needs_manager_for(row_.last) || row_.outcome == BundleOutcome::kUpgrading) return {};
+  for (const Offer& offer : found.offers) {
+    if (upgrade::bundle_id(offer.header) == row_.last) ES_CHECK(confirm_url(offer));
+  }
+  return {};
 }
 
 Status ChannelCheck::apply_on_this_node() {
@@ -235,7 +249,7 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_newest(Survey& found) {
     Result<Outcome> outcome = download_and_apply(offer.header);
     if (const auto now = source_->header(); !now.ok())
       outcome = Outcome{Outcome::Kind::kRefused, now.error().message};
-    else if (outcome.ok() || outcome.error().code != Errc::kUnavailable)
+    else if (outcome.ok() || !is_source_down(outcome.error()))
       return outcome;
     found.offers.erase(found.offers.begin());
     if (found.offers.empty()) return outcome;
@@ -259,20 +273,17 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   if (is_due) {
     ES_TRY(outcome, apply_newest(found));
   } else {
-    if (!found.lost_update.ok())
+    if (!found.lost_update.ok()) {
+      ES_CHECK(confirm_urls(found));
       return give_up_claim({kRefused, found.lost_update.error().message});
+    }
     ES_CHECK(is_open);
     if (!*is_open) return Outcome{kPostponed, ""};
     if (found.offers.empty() || !has_claim()) ES_CHECK(found.outage);
     if (found.offers.empty()) return give_up_claim({kRefused, found.refusal.error().message});
     ES_TRY(outcome, known_outcome(found.offers.front().header));
   }
-  // Only now is it known that the rest of a new file is as good as its header.
-  if (row_.needs_manager_for(row_.last) || row_.outcome == BundleOutcome::kUpgrading)
-    return outcome;
-  for (const Offer& offer : found.offers) {
-    if (upgrade::bundle_id(offer.header) == row_.last) ES_CHECK(confirm_url(offer));
-  }
+  ES_CHECK(confirm_urls(found));
   return outcome;
 }
 

@@ -50,12 +50,12 @@ Result<bundle::Header> ChannelSources::accepted_header(const BundleSource& sourc
 }
 
 // A visitor must learn what is wrong with a stick. A second server is there to hide the faults of
-// the first, unless that has a newer bundle.
+// the first, unless that has a newer bundle, even one with the wrong key or for the wrong site.
 bool ChannelSources::is_lost_update(const BundleSource& source, const std::string& start,
                                     const Error& refusal) const {
   if (source.url().empty()) return refusal.code != Errc::kPrecondition;
-  if (refusal.code != Errc::kCorrupt) return false;
-  const auto header = bundle::parse_header(start, &trust_);
+  if (row_.settings.is_last_resort(source.url(), places_.card_urls)) return false;
+  const auto header = bundle::parse_header(start);
   return header.ok() && upgrade::bundle_id(*header).is_newer_than(row_.last);
 }
 

@@ -87,6 +87,9 @@ def test_prune_from_the_second_server(lab):
     assert series.tick() == series.tick() == 4 and not series.problems()
     assert "old" not in lab["m1"].es("stack", "ls") and "old_default" not in lab["m1"].es("network", "ls")
     assert "old_data" in lab["m1"].es("volume", "ls")
+    # The second server must not hide that the site misses an update.
+    series.create("--site", "paris", series.stack("shop"), at=["first"])
+    assert series.tick(code=1) == 4 and series.problems() == {"bundle-refused"}
 
 
 def test_move(lab):
