@@ -1,5 +1,7 @@
 #include "services/client/channel/bundle_source.h"
 
+#include <utility>
+
 #include "core/model/key_list.h"
 #include "platform/linux/os/file.h"
 
@@ -46,11 +48,15 @@ class StickSource final : public BundleSource {
   }
   Status prepare() override {
     ES_TRY(const bundle::BundleFile opened, file());
+    if (std::exchange(is_verified_, true)) return {};
     const Status verified = opened.verify();
     if (!verified.ok()) file_.emplace(verified.error());
     return verified;
   }
-  Result<bundle::BundleFile> download() override { return file(); }
+  Result<bundle::BundleFile> download() override {
+    ES_CHECK(prepare());  // The claim may be from an earlier run, with another stick.
+    return file();
+  }
   void discard() const override {}
 
  private:
@@ -63,6 +69,7 @@ class StickSource final : public BundleSource {
   const std::string path_;
   const bundle::Trust& trust_;
   mutable std::optional<Result<bundle::BundleFile>> file_;
+  bool is_verified_ = false;
 };
 
 }  // namespace

@@ -34,6 +34,7 @@ class ChannelCheck {
   };
 
   // Which file is wanted.
+  bool is_from_stick() const { return source_ != nullptr && source_->url().empty(); }
   Result<bool> is_window_open() const;
   Status confirm_url(const Offer& offer);
   Status confirm_urls(const Survey& found);
@@ -118,7 +119,7 @@ Status ChannelCheck::apply_on_this_node() {
 // A line that cannot be read may be the one that was meant to close the window.
 Result<bool> ChannelCheck::is_window_open() const {
   if (!options_.is_scheduled) return true;
-  if (source_ != nullptr && source_->url().empty()) return true;  // A visitor has chosen the hour.
+  if (is_from_stick()) return true;  // A visitor has chosen the hour.
   if (row_.settings.window == kAnyHour) return true;
   if (const auto set = config::UpdateWindow::parse(row_.settings.window); set.ok())
     return set->contains(console_.now());
@@ -130,6 +131,7 @@ Result<bool> ChannelCheck::is_window_open() const {
 // A user need not wait for the timer of a manager whose attempt has ended.
 bool ChannelCheck::is_claim_overdue() {
   if (!row_.claim || has_claim()) return false;
+  if (is_from_stick()) return true;  // It may have come because that manager's download is stuck.
   const bool was_tried = row_.claim->bundle == row_.last;
   if (!options_.is_scheduled) return was_tried;
   const std::string awaited = row_.claim->node.to_string() + row_.claim->bundle.digest;
@@ -202,7 +204,7 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Hea
   install.is_claimed = true;
   // A timer that waits for a roll-out could not see a newer file.
   install.awaits_upgrade = !options_.is_scheduled && !upgrade::has_only_upgrade(header);
-  if (source_->url().empty()) install.awaits_upgrade = true;  // A visitor waits for the report.
+  if (is_from_stick()) install.awaits_upgrade = true;  // A visitor waits for the report.
   bool is_still_open = true;
   install.after_fetch = [&]() -> Status {
     sources_.reload_trust();
@@ -309,7 +311,8 @@ Status ChannelCheck::apply_and_report() {
   if (!outcome.ok()) {
     if (!is_scheduled) return outcome.error();
     if (outcome.error().code == Errc::kConflict) return {};  // It is another manager's turn.
-    if (++cache_.failure_count < kMaxFruitlessRuns) return outcome.error();
+    // The report on a stick must have the cause before its visitor leaves.
+    if (++cache_.failure_count < kMaxFruitlessRuns && !is_from_stick()) return outcome.error();
     ES_TRY(const bool is_news, report(BundleFault::kUnreachable, outcome.error().message));
     return is_news ? outcome.error() : Status();
   }

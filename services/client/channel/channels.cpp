@@ -122,13 +122,26 @@ Result<int> check_channels(const Console& console, const ChannelOptions& options
   return exit_code;
 }
 
+// systemd does not start a unit again that still runs, so a stick that is plugged in during a check
+// would have to wait for the timer.
+Result<int> check_until_no_stick_is_new(const Console& console, const ChannelOptions& options) {
+  constexpr int kMaxChecksInOneRun = 4;
+  for (int count = 1;; ++count) {
+    const std::set<std::string> before = UsbStick::insertions();
+    Result<int> code = check_channels(console, options);
+    if (!options.settings.allows_usb_bundles || count == kMaxChecksInOneRun) return code;
+    if (code.ok() && *code == kExitInterrupted) return code;
+    if (std::ranges::includes(before, UsbStick::insertions())) return code;
+  }
+}
+
 }  // namespace
 
 Result<int> apply_channels(const Console& console, const ChannelOptions& options) {
   if (!options.is_scheduled) return check_channels(console, options);
   // The second upload meets the same fault, and a report must never keep an update from a site.
   (void)upload_report(options, run_directory(options), UploadTime::kBeforeChannels);
-  Result<int> code = check_channels(console, options);
+  Result<int> code = check_until_no_stick_is_new(console, options);
   if (code.ok() && *code == kExitInterrupted) return code;
   const Status sent = upload_report(options, run_directory(options), UploadTime::kAfterChannels);
   if (sent.ok() || (!code.ok() && code.error().code != Errc::kNotFound)) return code;

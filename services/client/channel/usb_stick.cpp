@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <set>
 
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
@@ -28,17 +27,23 @@ bool is_device_in_use(const std::string& device) {
   return !file && errno == EBUSY;
 }
 
-std::set<std::string> unused_usb_devices() {
+std::set<std::string> usb_devices() {
   std::set<std::string> found;
   os::DirectoryReader devices("/dev");
   while (devices && found.size() < kMaxUsbDevices) {
     const dirent* const entry = devices.next();
     if (entry == nullptr) break;
-    const std::string name = entry->d_name;
-    const std::string disk = name.substr(0, name.find_first_of("0123456789"));
-    if (name.starts_with("sd") && !is_device_in_use(disk) && !is_device_in_use(name))
-      found.insert(name);
+    if (std::string_view(entry->d_name).starts_with("sd")) found.insert(entry->d_name);
   }
+  return found;
+}
+
+std::set<std::string> unused_usb_devices() {
+  std::set<std::string> found = usb_devices();
+  std::erase_if(found, [](const std::string& name) {
+    return is_device_in_use(name.substr(0, name.find_first_of("0123456789"))) ||
+           is_device_in_use(name);
+  });
   return found;
 }
 
@@ -68,6 +73,12 @@ Result<std::vector<std::unique_ptr<UsbStick>>> UsbStick::find(const std::string&
     if (stick->attach(false) && stick->has_file(file_name)) sticks.push_back(std::move(stick));
   }
   return sticks;
+}
+
+std::set<std::string> UsbStick::insertions() {
+  std::set<std::string> all;
+  for (const std::string& device : usb_devices()) all.insert(insertion_of(device));
+  return all;
 }
 
 UsbStick::UsbStick(std::string device, const std::string& directory)

@@ -4,6 +4,7 @@
 // behind. It is read-only except during write(), so the stick can be pulled at any other time.
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,9 @@ class UsbStick {
   // Errors: kIo.
   static Result<std::vector<std::unique_ptr<UsbStick>>> find(const std::string& file_name,
                                                              const std::string& directory);
+
+  // Returns insertion() for each USB disk and partition, whether it is in use or not.
+  static std::set<std::string> insertions();
 
   UsbStick(const UsbStick&) = delete;
   UsbStick& operator=(const UsbStick&) = delete;
