@@ -362,7 +362,9 @@ void leave_release(Draft& draft, const Service& service) {
 }
 
 void remove_unused_releases(Draft& draft, const std::string& stack) {
-  if (!stack.empty() && services_of(draft, stack).empty()) remove_releases(draft, stack);
+  if (stack.empty() || !services_of(draft, stack).empty()) return;
+  cancel_removals(draft, stack);
+  remove_releases(draft, stack);
 }
 
 }  // namespace es::orchestrator

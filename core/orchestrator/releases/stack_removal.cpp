@@ -91,6 +91,18 @@ bool has_whole_request_succeeded(const Draft& draft, const std::vector<StackRele
   return true;
 }
 
+void cancel_removals(Draft& draft, const std::string& stack) {
+  const Releases own = releases_of(draft, stack);
+  if (own.empty() || own.back()->is_removal() || !is_under_way(own.back()->phase)) return;
+  for (const auto& [name, other] : newest_releases(draft)) {
+    if (other->origin != own.back()->origin || !other->is_removal()) continue;
+    if (!is_under_way(other->phase) || !other->cause.empty()) continue;
+    StackRelease removal = *other;
+    removal.cause = "another command has removed stack " + stack;
+    draft.put(std::move(removal));
+  }
+}
+
 void finish_removal(Draft& draft, const CommandContext& context, const StackRelease& newest) {
   if (!newest.is_removal() || is_under_way(newest.phase)) return;
   if (newest.trial.state == TrialState::kRunning) return;

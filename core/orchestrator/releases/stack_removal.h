@@ -32,6 +32,10 @@ std::vector<state::Ref<Service>> arriving_services(const state::Draft& draft,
 bool has_whole_request_succeeded(const state::Draft& draft,
                                  const std::vector<StackRelease>& finishing);
 
+// Call this before a command removes the releases of `stack`. If the newest is under way, its request
+// can no longer succeed, and so removes no stack.
+void cancel_removals(state::Draft& draft, const std::string& stack);
+
 // If `newest` has removed its stack, and can no longer go back, removes the stack's releases, and
 // those of its secrets, configs and networks that no service uses. Volumes stay.
 void finish_removal(state::Draft& draft, const CommandContext& context, const StackRelease& newest);
