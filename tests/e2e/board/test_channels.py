@@ -347,6 +347,22 @@ def test_url_by_hand(lab, channel):
     assert {one[0] for one in downloads(lab)} == {lab["w1"].ip, lab["m2"].ip}
 
 
+def test_missing_secret(lab, channel):
+    """The timer tries again, without a write or a download. This precedes the tests whose volumes are cleaned up late."""
+    stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])},
+                                                 "secrets": {"key": {"external": True}}}))
+    channel.publish(channel.create("-s", f"{channel.name}={stack}"))
+    expect(channel.tick(), 1, "secret create")
+    assert "secret create" in channel.problems()["bundle-waiting"]
+    lab.www.requests()
+    expect_silent(lab, channel)
+    assert not downloads(lab)
+    lab["m1"].es("secret", "create", "key", "-", input="hush")
+    os.unlink(f"{lab.www.root}/{channel.name}")
+    expect(channel.tick(), 0, "Applied bundle")
+    assert channel.problems() == {}
+
+
 def test_failure(lab, channel):
     """The whole stack goes back, nobody tries again, and a later bundle ends the problem."""
     database = service("1", volumes=["data:/data"])
@@ -388,22 +404,6 @@ def test_data_stays(lab, channel):
     lab["m2"].es("bundle", "dismiss", channel.name)
     assert list(channel.problems()) == ["release-mixed"] and channel.tick() == (0, "")
     lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
-
-
-def test_missing_secret(lab, channel):
-    """The timer tries again, without a write or a download."""
-    stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])},
-                                                 "secrets": {"key": {"external": True}}}))
-    channel.publish(channel.create("-s", f"{channel.name}={stack}"))
-    expect(channel.tick(), 1, "secret create")
-    assert "secret create" in channel.problems()["bundle-waiting"]
-    lab.www.requests()
-    expect_silent(lab, channel)
-    assert not downloads(lab)
-    lab["m1"].es("secret", "create", "key", "-", input="hush")
-    os.unlink(f"{lab.www.root}/{channel.name}")
-    expect(channel.tick(), 0, "Applied bundle")
-    assert channel.problems() == {}
 
 
 def test_power_cut(lab, channel):
