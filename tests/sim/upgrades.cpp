@@ -104,7 +104,8 @@ void ScriptedUpgrades::advance_trial(Board& board, Card& card) {
                            : "the new program has crashed");
       return board.start();
     case Phase::kOnTrial:
-      end_trial(board, board.is_up() && board.node()->leader() ? "" : "it has found no leader");
+      end_trial(board, board.is_up() && board.node()->leader() ? "" : "it has found no leader",
+                UpgradeFault::kInterrupted);
       // The daemon starts once more, with the full feature level of the program that stays.
       board.kill_daemon();
       return board.start();

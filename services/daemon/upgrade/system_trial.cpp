@@ -218,7 +218,9 @@ void SystemTrial::resume() {
       [this](const Result<upgrade::BootState>& read) {
         const upgrade::BootState state = read.ok() ? *read : upgrade::BootState{0, 0, 0};
         if (card_.running_slot() != change_.slot) {
-          if (!change_.error.empty()) return end(change_.error + ", so the old one was restored");
+          // What the new system has not reached may have been off.
+          if (!change_.error.empty())
+            return end(change_.error + ", so the old one was restored", UpgradeFault::kInterrupted);
           // A system that does not start cannot be told from one that loses power.
           return end(state.trial_slot == change_.slot && state.attempts_left == 0
                          ? "the new system did not start, did not keep its daemon running, or "

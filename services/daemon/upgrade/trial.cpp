@@ -33,8 +33,10 @@ Error trial_interrupted() {
           Reason::kInterrupted};
 }
 
+// The power of a manager or of a switch may have failed, so a missing leader proves nothing.
 UpgradeFault fault_of_trial(const Error& error) {
-  if (error.reason == Reason::kInterrupted) return UpgradeFault::kInterrupted;
+  if (error.reason == Reason::kInterrupted || error.reason == Reason::kNoLeader)
+    return UpgradeFault::kInterrupted;
   return error.code == Errc::kIo ? UpgradeFault::kNotTried : UpgradeFault::kBroken;
 }
 
@@ -156,7 +158,9 @@ Status TrialDaemon::watch(bool needs_leader) {
       if (now - began >= period && is_well) return {};
       // Not only at the end of the period: the leader would have replaced this node's tasks by then.
       if (now - well >= max_silence)
-        return unavailable("the new program had no leader for " + seconds_text(max_silence));
+        return Error{Errc::kUnavailable,
+                     "the new program had no leader for " + seconds_text(max_silence),
+                     Reason::kNoLeader};
     } else if (now - heard >= max_silence) {
       kill(pid_, SIGKILL);
       return unavailable("the new program did not respond for " + seconds_text(max_silence));

@@ -1,6 +1,7 @@
 """One bundle has the program and the stacks (docs/guide/upgrades.md, "With edgeswarm and the system")."""
 import base64
 import json
+import os
 import pathlib
 import subprocess
 
@@ -47,6 +48,11 @@ def deployed(lab):
     return [one["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"][0] for one in lab["m1"].get("/services")]
 
 
+def version_8(lab):
+    content = pathlib.Path(lab.builds.newer()).read_bytes().replace(f"{lab.version}\0".encode(), f"8{lab.version[1:]}\0".encode())
+    return lab.write("builds/edgeswarm", content)
+
+
 def with_unknown_member(lab, bundle):
     first, manifest, last, parts = pathlib.Path(bundle).read_bytes().split(b"\n", 3)
     signed = first + b'\n{"Later":true,' + manifest[1:] + b"\n"
@@ -82,7 +88,22 @@ def test_least_version(lab):
     """The stacks wait for their version. One command installs a file that has it, and goes on as the new program."""
     tick(lab, 1, "needs edgeswarm 8.0", create(lab, 5, None, "--min-version", "8.0"))
     assert deployed(lab) == ["V=4"] and ("bundle-waiting", "edgeswarm") in problems(lab["m1"])
-    content = pathlib.Path(lab.builds.newer()).read_bytes().replace(f"{lab.version}\0".encode(), f"8{lab.version[1:]}\0".encode())
-    apply(lab, 0, "Applied bundle", create(lab, 6, lab.write("builds/edgeswarm", content), "--min-version", "8.0"))
+    apply(lab, 0, "Applied bundle", create(lab, 6, version_8(lab), "--min-version", "8.0"))
     assert deployed(lab) == ["V=6"] and year_of(lab["w1"]) == lab.builds.year
     assert ("bundle-waiting", "edgeswarm") not in problems(lab["m1"])
+
+
+@pytest.mark.story
+def test_outage_is_no_verdict(lab):
+    """The worker has no leader in its trial. The next run of the timer tries again, and needs no server for that."""
+    tick(lab, 0, "one at a time", create(lab, 7, version_8(lab)))
+    wait_for("the worker's turn", lambda: os.path.exists(f"{lab['w1'].binary}.next"), 120, 0.01)
+    since = lab["w1"].log_size()
+    with lab["m1"].frozen():
+        wait_for("the end of its trial", lambda: "had no leader" in lab["w1"].log_tail(100, since), 60)
+    await_outcome(lab, "waiting")
+    os.unlink(f"{lab.www.root}/a.bundle")
+    tick(lab, 0, "one at a time")
+    await_outcome(lab, "upgraded")
+    tick(lab, 0, "Applied bundle")
+    assert deployed(lab) == ["V=7"] and year_of(lab["w1"]) == lab.builds.year
