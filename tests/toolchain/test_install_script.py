@@ -4,10 +4,10 @@ import subprocess
 
 import pytest
 
-from lib.published import Published, loopback_server
+from lib.published import Published, loopback_server, make_key, marks, public_part
 
 CLIENTS = {"Linux x86_64": "linux-amd64", "Linux aarch64": "linux-arm64", "Darwin x86_64": "macos-amd64", "Darwin arm64": "macos-arm64"}
-TOOLS = ("chmod", "cp", "curl", "grep", "gzip", "mkdir", "mktemp", "mv", "rm", "sed", "sha256sum", "tar")
+TOOLS = ("chmod", "cp", "curl", "grep", "gzip", "mkdir", "mktemp", "mv", "rm", "sed", "sha256sum", "sort", "ssh-keygen", "tar", "tr")
 
 
 class Host:
@@ -22,9 +22,9 @@ class Host:
             (self.tools / tool).symlink_to(shutil.which(tool))
         (self.tools / "uname").write_text('#!/bin/sh\nif [ $1 = -s ]; then echo ${SYSTEM% *}; else echo ${SYSTEM#* }; fi\n')
         (self.tools / "uname").chmod(0o755)
-        self.release = Published(server.root, server.url, "1.2.3")
+        self.release = Published(server.root, server.url, "1.2.3", make_key(directory / "key"))
         for client in CLIENTS.values():
-            (directory / "client").write_text(f"#!/bin/sh\necho {client}\n")
+            (directory / "client").write_text(f"#!/bin/sh\necho {client}\n" + marks("1.2.3", self.release.key))
             self.release.add_archive(f"client-{client}", edgeswarm=directory / "client")
         self.script = (self.release.publish().directory / "install.sh").read_text()
 
@@ -77,7 +77,8 @@ def test_half_a_script_does_nothing(host):
 
 @pytest.mark.parametrize("pattern, content, reason", [
     ("*linux-amd64*", b"damaged", "does not match its checksum"), ("*linux-amd64*", None, "404"),
-    ("SHA256SUMS", b"", "does not match its checksum"), ("SHA256SUMS", None, "404")])
+    ("SHA256SUMS", b"", "names no version"), ("SHA256SUMS", None, "404"), ("SHA256SUMS", b"# edgeswarm 1.2.3\n", "not a valid signature"),
+    ("SHA256SUMS.sig", b"", "not a valid signature"), ("SHA256SUMS.sig", None, "404")])
 def test_a_bad_download_keeps_the_old_client(host, pattern, content, reason):
     assert host.install(SYSTEM="Darwin arm64").returncode == 0
     with host.release.replaced(pattern, content):
@@ -90,3 +91,41 @@ def test_a_bad_download_keeps_the_old_client(host, pattern, content, reason):
     ("EDGESWARM_RELEASE_URL", "http://localhost:x@example.invalid/", "must not have a password")])
 def test_refusals(host, name, value, reason):
     assert reason in host.refusal(**{name: value})
+
+
+def test_only_the_release_key_signs_and_only_for_releases(host, tmp_path):
+    for options in ({"key": make_key(tmp_path / "other")}, {"namespace": "git"}):
+        host.release.publish(**options)
+        assert "not a valid signature" in host.refusal()
+
+
+def test_the_signed_checksums_of_another_version_are_refused(host):
+    host.release.version = "1.2.2"
+    host.release.publish()
+    assert "is for the version 1.2.2, not 1.2.3" in host.refusal()
+
+
+@pytest.mark.parametrize("version, reason", [("1.2.30", "has the version 1.2.30, not 1.2.3"), ("", "cannot read the version")])
+def test_the_program_must_have_the_signed_version(host, tmp_path, version, reason):
+    (tmp_path / "client").write_text(marks(version, host.release.key))
+    host.release.add_archive("client-linux-amd64", edgeswarm=tmp_path / "client")
+    host.release.publish()
+    assert reason in host.refusal()
+
+
+def test_an_old_script_keeps_a_newer_client(host):
+    host.install()
+    for version in ("0.10.9", "1.2.3~2027", "1.2.3"):
+        host.program.write_text(f"#!/bin/sh\necho edgeswarm {version}\n")
+        assert host.install().returncode == 0
+    host.program.write_text("#!/bin/sh\necho edgeswarm 1.10.0\n")
+    assert "newer than 1.2.3" in host.refusal()
+
+
+def test_no_download_without_the_means_to_check_it(host):
+    (host.tools / "ssh-keygen").unlink()
+    assert "cannot find ssh-keygen" in host.refusal()
+    (host.tools / "ssh-keygen").symlink_to(shutil.which("false"))
+    assert "OpenSSH 8.1" in host.refusal()
+    host.script = host.script.replace(public_part(host.release.key), "")
+    assert "has no release key" in host.refusal()

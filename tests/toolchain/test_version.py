@@ -78,11 +78,23 @@ def test_an_archive_knows_its_version_and_commit(repository, tag):
 
 def test_copied_sources_ignore_the_repository_around_them(repository):
     write_sources(repository / "copied", "1.2.3")
-    assert definitions_of(repository / "copied") == {"kMarkedVersion": "1.2.3", "kReleaseUrl": "", "kGitCommit": "", "kMarkedTime": ""}
+    assert definitions_of(repository / "copied") == {
+        "kMarkedVersion": "1.2.3", "kReleaseUrl": "", "kMarkedKey": "", "kGitCommit": "", "kMarkedTime": ""}
 
 
 def test_the_environment_names_the_place_of_releases(repository):
     assert definitions_of(repository, ES_RELEASE_URL="https://example.com/releases")["kReleaseUrl"] == "https://example.com/releases"
+
+
+def test_the_release_key_is_one_public_key(repository):
+    key = repository / "toolchains/release/key.pub"
+    key.parent.mkdir()
+    key.write_text('ssh-ed25519 AAAA+/0 any "comment"\n')
+    assert definitions_of(repository)["kMarkedKey"] == "ssh-ed25519 AAAA+/0"
+    for text in ("", "ssh-rsa AAAA\n", "ssh-ed25519 AAAA\nssh-ed25519 BBBB\n"):
+        key.write_text(text)
+        with pytest.raises(subprocess.CalledProcessError):
+            definitions_of(repository)
 
 
 def test_the_same_version_causes_no_compilation(repository):

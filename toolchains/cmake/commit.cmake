@@ -1,4 +1,4 @@
-# cmake -DSOURCE=DIRECTORY -DOUT=FILE -P commit.cmake: writes the version and the commit of the sources to a C++ file.
+# cmake -DSOURCE=DIRECTORY -DOUT=FILE -P commit.cmake: writes the version, the commit and the release key of the sources to a C++ file.
 # The file is not touched if it contains them already. docs/RELEASING.md explains the versions and $ES_RELEASE_URL.
 
 function(run_git out)
@@ -36,7 +36,17 @@ if(description MATCHES "^([0-9a-f]+) ([^ ]+) ([0-9]+) ([^-\n]*)(-?)")
 endif()
 set(release_url "$ENV{ES_RELEASE_URL}")
 
+set(key_file ${SOURCE}/toolchains/release/key.pub)
+if(EXISTS ${key_file})
+  file(READ ${key_file} key_line)
+  if(NOT key_line MATCHES "^(ssh-ed25519 [A-Za-z0-9+/]+)( [^\n]*)?\n*$")
+    message(FATAL_ERROR "${key_file} is not one public key; use the file *.pub of `ssh-keygen -t ed25519`")
+  endif()
+  set(release_key ${CMAKE_MATCH_1})
+endif()
+
 file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
+#include "services/shared/version/release_key.h"
 #include "services/shared/version/version.h"
 
 namespace es::version {
@@ -44,6 +54,9 @@ namespace es::version {
 constexpr char kMarkedVersion[] = ES_VERSION_MARK "@version@";
 const char* const kVersion = kMarkedVersion + sizeof ES_VERSION_MARK - 1;
 const char* const kReleaseUrl = "@release_url@";
+#define ES_KEY_MARK "edgeswarm release key: "
+constexpr char kMarkedKey[128] = ES_KEY_MARK "@release_key@";
+const char* const volatile kReleaseKey = kMarkedKey + sizeof ES_KEY_MARK - 1;
 const char* const kGitCommit = "@commit@";
 constexpr char kMarkedTime[] = ES_COMMIT_TIME_MARK "@time@";
 const char* const kCommitTime = kMarkedTime + sizeof ES_COMMIT_TIME_MARK - 1;

@@ -14,7 +14,7 @@
 #   install.sh                         installs the client
 #   NOTES.md                           the section of CHANGELOG.md for this version
 #   components.tsv                     the Debian source package and version of everything that these contain
-#   SHA256SUMS                         the checksums of all other files
+#   SHA256SUMS                         the version, and the checksums of all other files; `./dev sign` adds SHA256SUMS.sig
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/components.bash
 case ${1:-} in
@@ -66,6 +66,9 @@ notes=$(awk -v version="$version" '$1 == "##" { is_wanted = $2 == version; next 
 url=${ES_RELEASE_URL:-}
 [[ $url =~ ^(https?://[A-Za-z0-9._~:/-]*[A-Za-z0-9])?$ ]] ||
   die "ES_RELEASE_URL is invalid; use one such as https://github.com/OWNER/NAME/releases"
+[[ -f toolchains/release/key.pub ]] ||
+  die "there is no toolchains/release/key.pub, so these clients could download nothing; make the release key as docs/RELEASING.md says"
+key=$(awk '{ print $1, $2; exit }' toolchains/release/key.pub)
 [[ -n $url ]] || warn "ES_RELEASE_URL is not set, so the users of these files must set EDGESWARM_RELEASE_URL"
 
 export ES_REQUIRE_PINS=1
@@ -79,7 +82,7 @@ out=$work/release
 mkdir "$out"
 # This comes first, because it fails if a pin has left the mirror.
 toolchains/release/source-archive "$out/edgeswarm-$version-source.tar.gz"
-toolchains/release/write-install-script "$version" "$url" >"$out/install.sh"
+toolchains/release/write-install-script "$version" "$url" "$key" >"$out/install.sh"
 {
   [[ -z $url ]] || printf 'To install the client:\n\n    curl -fsSL %s | sh\n' "$url/download/v$version/install.sh"
   say "$notes"
@@ -90,7 +93,7 @@ for architecture in amd64 arm64 armhf; do add_architecture; done
 for architecture in client-{linux,macos}-{amd64,arm64}; do
   pack "edgeswarm-$version-$architecture.tar.gz" "build/$architecture/edgeswarm"
 done
-(cd "$out" && sha256sum -- * >../SHA256SUMS)
+(cd "$out" && say "# edgeswarm $version" && sha256sum -- *) >"$work/SHA256SUMS"
 mv "$work/SHA256SUMS" "$out/"
 mv "$out" build/release
 printf '%s\n' build/release/*

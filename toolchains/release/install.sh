@@ -10,6 +10,7 @@
 {
   version=@VERSION@
   default_url=@RELEASE_URL@
+  key='@KEY@'
   . services/client/engine/download.sh
 
   choose_client() {
@@ -20,6 +21,13 @@
       Darwin:arm64) client=macos-arm64 ;;
       *) die "there is no client for $(uname -s) on $(uname -m); use 64-bit Linux, macOS or WSL, or on a board the Debian package" ;;
     esac
+  }
+
+  # A server may offer the script of an old release as the latest.
+  refuse_downgrade() {
+    installed=$("$directory/edgeswarm" --version 2>/dev/null </dev/null | sed -n 's/^edgeswarm \([0-9.]*\).*/\1/p')
+    printf '%s\n' "$installed" "$version" | LC_ALL=C sort -c -t. -k1,1n -k2,2n -k3,3n 2>/dev/null ||
+      die "$directory/edgeswarm has the version $installed, which is newer than $version; to go back, remove it first"
   }
 
   # The rename replaces an older client in one step, even while it runs.
@@ -50,6 +58,7 @@
   trap 'rm -rf "$work" "$staged"' EXIT
   trap 'exit 130' HUP INT TERM
 
+  refuse_downgrade
   open_release
   fetch "edgeswarm-$version-client-$client.tar.gz" >/dev/null
   install_program "$work/edgeswarm"

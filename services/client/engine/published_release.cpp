@@ -3,32 +3,30 @@
 #include <unistd.h>
 
 #include <csignal>
-#include <cstdlib>
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/local_program.h"
+#include "services/shared/version/release_key.h"
 #include "services/shared/version/version.h"
 
 extern "C" const char es_embedded_download_begin[];
 
 namespace es::client {
 
-bool has_release_url() {
-  return *version::kReleaseUrl != '\0' || std::getenv("EDGESWARM_RELEASE_URL") != nullptr;
-}
-
 PublishedRelease::~PublishedRelease() {
   if (!directory_.empty()) output_of_program({"rm", "-rf", directory_});
 }
 
 Result<std::string> PublishedRelease::run(const std::string& call, const std::string& word) const {
-  const auto script = "default_url=$1 version=$2 work=$3\n" + (es_embedded_download_begin + call);
+  const auto script =
+      "default_url=$1 version=$2 work=$3 key=$5\n" + (es_embedded_download_begin + call);
+  const char* const key = version::kReleaseKey;
   ES_TRY(const os::FileHandle output, open_temporary_file());
-  ES_TRY(const int pid,
-         spawn_program({"sh", "-c", script, "sh", version::kReleaseUrl, version_, directory_, word},
-                       -1, output.get(), output.get()));
+  ES_TRY(const int pid, spawn_program({"sh", "-c", script, "sh", version::kReleaseUrl, version_,
+                                       directory_, word, key},
+                                      -1, output.get(), output.get()));
   // Ctrl-C ends only the script, so that the destructor removes its large files.
   const auto handler = std::signal(SIGINT, SIG_IGN);
   const int exit_code = wait_for_program(pid);
@@ -39,6 +37,11 @@ Result<std::string> PublishedRelease::run(const std::string& call, const std::st
   const std::string line(trimmed(text).substr(trimmed(text).rfind('\n') + 1));
   if (exit_code == 0) return line;
   return unavailable(line.empty() ? "the download was interrupted" : line);
+}
+
+Status PublishedRelease::check_enabled() const {
+  ES_CHECK(run("check_enabled"));
+  return {};
 }
 
 Result<std::string> PublishedRelease::open(const std::string& version) {

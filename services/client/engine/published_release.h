@@ -6,16 +6,16 @@
 
 namespace es::client {
 
-// False for a build that is not part of a release, unless $EDGESWARM_RELEASE_URL is set.
-bool has_release_url();
-
 class PublishedRelease {
  public:
   PublishedRelease() = default;
   PublishedRelease(const PublishedRelease&) = delete;
   ~PublishedRelease();  // Removes directory().
 
-  // Returns the version; "" selects the latest. Call it once, and first. Errors: kUnavailable, kIo.
+  // Errors: kUnavailable if this build has no release key or no URL, and so downloads nothing; kIo.
+  Status check_enabled() const;
+  // Verifies the signature, and returns the version; "" selects the latest. Call it once, before
+  // fetch(). Errors: kUnavailable, kIo.
   Result<std::string> open(const std::string& version);
   // Downloads and checks a file, and returns its path. Unpacks an archive into directory().
   Result<std::string> fetch(const std::string& name) const { return run("fetch \"$4\"", name); }

@@ -7,6 +7,7 @@ import pytest
 
 from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.laptop import laptop_or_skip
+from lib.published import copy_with_key, make_key
 from lib.stock_board import STOCK_SYSTEM, StockBoard
 from lib.waiting import wait_for
 
@@ -75,8 +76,9 @@ def test_site_forms_after_a_power_cut(lab, laptop):
         board.power_off()
 
 
-def test_a_failed_download_writes_no_cards(laptop):
-    line = f"EDGESWARM_RELEASE_URL=http://{SWITCH_ADDRESS}:9 edgeswarm site create --ssh-key key.pub -o shed"
+def test_a_failed_download_writes_no_cards(lab, laptop):
+    client = copy_with_key(lab.binary, make_key(f"{lab.directory}/release-key"), f"{lab.directory}/client")
+    line = f"EDGESWARM_RELEASE_URL=http://{SWITCH_ADDRESS}:9 {client} site create --ssh-key key.pub -o shed"
     assert "--package none" in laptop.error_of(f"{line} shed a")
     assert "Flash the card image" in laptop.sh(f"{line} --package none shed a")
 

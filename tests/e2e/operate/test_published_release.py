@@ -1,7 +1,7 @@
 """From an empty laptop to a running stack, and on to the next release, with the real nginx, curl, sshd, sudo and dpkg.
 
 As at GitHub, each download has HTTPS and a redirect. The program under test is not that of a release, so it gets the URL
-from its environment.
+from its environment, and the key is written into its file.
 """
 import os
 import pathlib
@@ -11,7 +11,7 @@ import signal
 import pytest
 
 from lib.laptop import FreshBoard, Laptop, missing_for_logins
-from lib.published import ARCHITECTURE, Published, later_build, version_of
+from lib.published import ARCHITECTURE, Published, copy_with_key, later_build, make_key, marks, version_of
 from lib.upgrades import Builds, upgrade_state
 from lib.waiting import wait_for
 from lib.web_servers import WebServers
@@ -26,6 +26,7 @@ services:
     command: [sh, -c, "echo hello >/index.html; exec httpd -f -p 8000 -h /"]
     ports: ["8080:8000"]
 """
+CREATE_SITE = "site create --ssh-key {key}.pub -o cards shop pi-9"
 OTHER_LAPTOP = "XDG_CONFIG_HOME=$HOME/other edgeswarm"
 
 
@@ -34,6 +35,9 @@ def laptop(lab):
     if reason := missing_for_logins():
         pytest.skip(reason)
     lab.builds, lab.web = Builds(lab), WebServers(lab)
+    lab.key, lab.other_key = make_key(f"{lab.directory}/release-key"), make_key(f"{lab.directory}/other-key")
+    copy_with_key(lab.binary, lab.key, lab.binary)
+    lab.client = copy_with_key(os.environ.get("ES_CLIENT", lab.binary), lab.key, f"{lab.directory}/client")
     lab.own_binaries = False  # They come from the package.
     lab.url = f"https://{lab.web.secure_address}/redirected"
     laptop = Laptop(lab)
@@ -58,8 +62,8 @@ def no_download_is_left(laptop):
 
 
 def publish(laptop, program, version):
-    release = Published(laptop.lab.web.root, laptop.lab.url, version)
-    release.add_archive(f"client-linux-{ARCHITECTURE}", edgeswarm=os.environ.get("ES_CLIENT", program))
+    release = Published(laptop.lab.web.root, laptop.lab.url, version, laptop.lab.key)
+    release.add_archive(f"client-linux-{ARCHITECTURE}", edgeswarm=laptop.lab.client)
     release.add_programs(laptop.lab, program)
     shutil.move(laptop.build_package(program), release.directory / f"edgeswarm_{version}_{ARCHITECTURE}.deb")
     return release.publish()
@@ -84,6 +88,13 @@ def test_a_bad_download_changes_no_board(lab, laptop):
         with lab.first.replaced("*.deb", content):
             error = laptop.error_of(add).splitlines()[-1]
             assert reason in error and "--package" in error
+    lab.first.publish(lab.other_key)
+    assert "not a valid signature" in laptop.error_of(add)
+    with lab.first.replaced("*.deb", None):
+        lab.first.add_package(ARCHITECTURE, lab.write("old", marks("0.0.7", lab.key)))
+        lab.first.publish()
+        assert "has the version 0.0.7" in laptop.error_of(add)
+    lab.first.publish()
     assert "is not secure" in laptop.error_of(f"EDGESWARM_RELEASE_URL={lab.web.nginx} {add}")
     assert '"http"' in laptop.error_of(f"EDGESWARM_RELEASE_URL=https://{lab.web.secure_address}/downgraded {add}")
     assert "certificate" in laptop.error_of(f"unset CURL_CA_BUNDLE; {add}")
@@ -126,11 +137,39 @@ def test_a_board_with_the_package_gets_only_the_key(lab, laptop):
     wait_for("both boards", lambda: versions(laptop) == [lab.first.version] * 2, 30)
 
 
+def test_site_create_checks_its_packages(lab, laptop):
+    release = Published(f"{lab.web.root}/arm", lab.url, lab.first.version, lab.key)
+    create = f"XDG_CONFIG_HOME=$HOME/site EDGESWARM_RELEASE_URL={lab.url}/arm edgeswarm {CREATE_SITE.format(key=lab.other_key)}"
+    for version, key, reason in (("0.0.7", lab.key, "has the version 0.0.7"), (release.version, lab.other_key, "not a valid signature")):
+        for architecture in ("arm64", "armhf"):
+            release.add_package(architecture, lab.write("program", marks(version, lab.key)))
+        release.publish(key)
+        assert reason in laptop.error_of(create)
+    release.publish()
+    laptop.sh(create)
+    assert len(laptop.sh("find cards -name '*.deb'").split()) == 2
+
+
+def test_a_build_without_a_key_downloads_nothing(lab, laptop):
+    client = copy_with_key(lab.client, None, f"{lab.directory}/keyless")
+    lab.web.requests()
+    for command, status in (("-H ssh://pi@pi-1 upgrade", 1), ("node add pi@pi-3", 1), (CREATE_SITE.format(key=lab.other_key), 0)):
+        result = laptop.call(f"mkdir -p empty; cd empty; XDG_CONFIG_HOME=$PWD {client} {command}")
+        assert result.returncode == status and "has no release key" in result.stderr, result
+    assert lab.web.requests() == []
+
+
 def test_upgrades_that_do_not_begin(lab, laptop):
     assert "already runs" in laptop.sh("edgeswarm upgrade")
+    mislabelled = Published(lab.web.root, lab.url, "8.5.0", lab.key)
+    mislabelled.add_programs(lab, lab.binary)
+    mislabelled.publish()
+    assert f"has the version {lab.first.version}, not 8.5.0" in laptop.error_of("edgeswarm upgrade")
+    mislabelled.publish(lab.other_key)
+    assert "not a valid signature" in laptop.error_of("edgeswarm upgrade")
     lab.second = publish(laptop, *later_build(lab.builds))
     for pattern, content, reason in (("*-armhf.tar.gz", b"damaged", "does not match its checksum"), ("*-armhf.tar.gz", None, "404"),
-                                     ("SHA256SUMS", b"<html>", "names no version")):
+                                     ("SHA256SUMS", b"<html>", "names no version"), ("SHA256SUMS.sig", None, "404")):
         with lab.second.replaced(pattern, content):
             [error] = laptop.error_of("edgeswarm upgrade").splitlines()
             assert reason in error

@@ -54,6 +54,8 @@ Result<std::string> bundle_release(const Console& console, EngineClient& engine,
                                    PublishedRelease& release, const std::string& wanted,
                                    const std::string& key_file,
                                    const schema::UpgradeOverview& cluster) {
+  if (const Status enabled = release.check_enabled(); !enabled.ok())
+    return unavailable(enabled.error().message + ", or name a bundle");
   ES_TRY(const std::string version, release.open(wanted));
   bool is_needed = !wanted.empty() || cluster.state != UpgradeState::kCompleted;
   for (const schema::UpgradeNode& node : cluster.nodes) {

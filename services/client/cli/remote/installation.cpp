@@ -76,15 +76,19 @@ std::string install_function(const BoardSystem& system) {
 Result<std::string> obtain_package(const Console& console, PublishedRelease& release,
                                    const BoardSystem& system, const Installation& wanted) {
   const std::string& version = has_old_package(system) ? system.program_version : wanted.version;
-  if (wanted.package.empty() && has_release_url()) {
+  if (!wanted.package.empty()) return find_package(wanted.package, version, system.architecture);
+  const Status downloads = release.check_enabled();
+  if (downloads.ok()) {
     console.out("Downloading edgeswarm " + one_line(version) + ".\n");
     auto got = release.open(version);
     if (got.ok()) got = release.fetch("edgeswarm_" + *got + "_" + system.architecture + ".deb");
     if (!got.ok()) return unavailable(got.error().message + ", or name a file with --package");
     return got;
   }
-  ES_TRY(const std::string file, find_package(wanted.package, version, system.architecture));
-  if (!wanted.package.empty() || file.starts_with('/')) return file;
+  const auto found = find_package("", version, system.architecture);
+  if (!found.ok()) return not_found(found.error().message + " (" + downloads.error().message + ")");
+  const std::string& file = *found;
+  if (file.starts_with('/')) return file;
   // It is installed as root, and the current directory may be anybody's.
   const std::string question =
       "Install " + one_line(file) + " from the current directory as root? [y/N] ";

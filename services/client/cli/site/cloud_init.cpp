@@ -134,10 +134,10 @@ Result<BootFiles> cloud_init_files(const std::string& settings) {
 Result<BootFiles> package_files(const Console& console, const std::string& path) {
   if (path == "none") return BootFiles();
   if (!path.empty()) return packages_at(path);
-  if (!has_release_url()) {
+  if (const Status enabled = PublishedRelease().check_enabled(); !enabled.ok()) {
     console.err(
-        "WARNING: the cards get no package, because this build is not part of a release.\n"
-        "For Raspberry Pi OS, copy edgeswarm_ARCH.deb to each card, or use --package.\n");
+        "WARNING: the cards get no package: " + enabled.error().message +
+        ".\nFor Raspberry Pi OS, copy edgeswarm_ARCH.deb to each card, or use --package.\n");
     return BootFiles();
   }
   auto files = published_packages(console);
