@@ -24,7 +24,7 @@ jobs:
       command: test arm
 
   full:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || startsWith(github.ref, 'refs/tags/v')
     uses: ./.github/workflows/dev.yml
     with:
       command: test full
@@ -71,14 +71,14 @@ jobs:
 
   release:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
-    needs: arm
+    needs: [arm, full]
     uses: ./.github/workflows/dev.yml
     with:
       command: release
 
-  # The only job that may write. It runs no code of the repository. gh publishes only after the last upload, so no client
-  # sees half a release.
-  publish:
+  # The only job that may write to the repository. It runs none of its code. The workflow has no release key: the owner
+  # signs and publishes the draft with `./dev sign`.
+  draft:
     needs: release
     runs-on: ubuntu-24.04
     permissions:
@@ -90,6 +90,6 @@ jobs:
       # The links of the changelog are relative to the repository, not to the page of a release.
       - run: |
           sed -E "s|\]\(([^):]+)\)|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/\1)|g" NOTES.md >"$RUNNER_TEMP/notes"
-          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes-file "$RUNNER_TEMP/notes" ./*
+          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --notes-file "$RUNNER_TEMP/notes" ./*
         env:
           GH_TOKEN: ${{ github.token }}

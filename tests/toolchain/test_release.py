@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.published import loopback_server
+from lib.published import loopback_server, make_key
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = "7.8.9"
@@ -41,6 +41,7 @@ def copy_repository(directory):
     (directory / "VERSION.txt").write_text(f"{VERSION}\n")
     (directory / "CHANGELOG.md").write_text(f"# Changelog\n\n## {VERSION}\n\nThe news.\n\n## 7.8.8\n\nThe past.\n")
     git(directory, "init", "-q")
+    shutil.copy(f"{make_key(directory / '.git/release-key')}.pub", directory / "toolchains/release/key.pub")
     git(directory, "add", ".")
     git(directory, "commit", "-qm", "copy")
 
@@ -78,6 +79,7 @@ def release(server):
         copy_repository(directory)
         git(directory, "tag", "-am", "release", f"v{VERSION}")
         run("env", f"ES_RELEASE_URL={server.url}", directory / "dev", "release")
+        run(directory / "dev", "sign", directory / ".git/release-key", directory / "build/release")
         (server.root / "download").mkdir()
         (server.root / f"download/v{VERSION}").symlink_to(directory / "build/release")
         yield directory / "build/release"
@@ -130,13 +132,21 @@ def test_refuses_an_invalid_url(repository):
     assert "ES_RELEASE_URL is invalid" in error
 
 
+def test_refuses_a_repository_without_a_key(repository):
+    git(repository, "rm", "-q", "toolchains/release/key.pub")
+    git(repository, "commit", "-qm", "later")
+    git(repository, "tag", f"v{VERSION}")
+    [error] = refusal(repository)
+    assert "make the release key" in error
+
+
 def test_has_exactly_these_files_with_their_checksums(release):
     expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.{kind}" for board in BOARDS for kind in ("img.zst", "system"))}
     expected |= {"install.sh", "NOTES.md", *(f"edgeswarm-{VERSION}-{name}.tar.gz" for name in (*CLIENTS, "source"))}
     for architecture in EMULATORS:
         expected |= {f"edgeswarm_{VERSION}_{architecture}.deb", f"edgeswarm-{VERSION}-{architecture}.tar.gz",
                      f"edgeswarm-{VERSION}-{architecture}-debug.tar.gz"}
-    assert {path.name for path in release.iterdir()} == expected | {"SHA256SUMS"}
+    assert {path.name for path in release.iterdir()} == expected | {"SHA256SUMS", "SHA256SUMS.sig"}
     assert set(run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=release).splitlines()) == {f"{name}: OK" for name in expected}
 
 

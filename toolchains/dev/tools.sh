@@ -6,7 +6,7 @@
 #   e2e      a registry, Ansible, Chromium, Prometheus, valgrind, the programs of config/examples, and others that
 #            share a board with edgeswarm, such as NetworkManager, ufw and dockerd
 #   qemu     the emulator, and the Debian system of its guests for arm64
-#   lint     clangd, actionlint and pkg-config
+#   lint     clangd, actionlint, pkg-config and PyYAML
 #   engines  Docker and Podman, in which ./dev itself is tested
 #   zig      the compiler of the client
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
@@ -27,7 +27,7 @@ case $#:${1:-}:$(id -u) in
   1:docker:* | 1:e2e:* | 1:qemu:* | 1:engines:*) ;;
   1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge; install micromamba, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;
   1:lint:*)
-    ./dev setup clangd-19 pkgconf
+    ./dev setup clangd-19 pkgconf python3-yaml
     fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
     ;;
   *) die "invalid arguments '$*'; use docker, e2e, qemu, engines, lint or zig" ;;
