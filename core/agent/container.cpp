@@ -16,6 +16,7 @@ namespace {
 
 constexpr const char* kDefaultPath =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+constexpr Duration kDefaultStopGracePeriod = seconds(10);  // as in Docker
 constexpr size_t kShortIdLength = 12;
 constexpr size_t kMaxImageVolumes = 64;  // one task must not use up the volumes of its node
 
@@ -236,7 +237,7 @@ Result<ports::ContainerConfig> make_container_config(
   config.open_stdin = spec.open_stdin;
   config.init = spec.init.value_or(false);
   config.stop_signal = spec.stop_signal.empty() ? image.stop_signal : spec.stop_signal;
-  config.stop_grace_period = spec.stop_grace_period.value_or(seconds(10));
+  config.stop_grace_period = spec.stop_grace_period.value_or(kDefaultStopGracePeriod);
   config.sysctls = spec.sysctls;
   config.capability_add = spec.capability_add;
   config.capability_drop = spec.capability_drop;

@@ -12,7 +12,12 @@ namespace es::agent {
 namespace {
 
 constexpr size_t kMaxProbeLogEntries = 5;  // as in Docker
-constexpr int64_t kDefaultRetries = 3;     // as in Docker
+
+// The defaults are those of Docker.
+constexpr int64_t kDefaultRetries = 3;
+constexpr Duration kDefaultProbeInterval = seconds(30);
+constexpr Duration kDefaultProbeTimeout = seconds(30);
+constexpr Duration kDefaultProbeStartInterval = seconds(5);
 
 }  // namespace
 
@@ -32,10 +37,10 @@ std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_
     if (value.ns == 0) value = std::min(image.health_check.*member, kMaxDuration);
     if (value < milliseconds(1)) value = fallback;
   };
-  fill(&HealthCheck::interval, seconds(30));
-  fill(&HealthCheck::timeout, seconds(30));
+  fill(&HealthCheck::interval, kDefaultProbeInterval);
+  fill(&HealthCheck::timeout, kDefaultProbeTimeout);
   fill(&HealthCheck::start_period, {});
-  fill(&HealthCheck::start_interval, seconds(5));
+  fill(&HealthCheck::start_interval, kDefaultProbeStartInterval);
   if (check.retries == 0) check.retries = image.health_check.retries;
   if (check.retries <= 0) check.retries = kDefaultRetries;
   return check;
