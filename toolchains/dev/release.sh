@@ -7,7 +7,7 @@
 #   edgeswarm-X.Y.Z-ARCH.tar.gz        edgeswarm and crun
 #   edgeswarm-X.Y.Z-ARCH-debug.tar.gz  the debug symbols; unpack them in the same place
 #   edgeswarm_X.Y.Z_ARCH.deb           the Debian package
-#   edgeswarm-X.Y.Z-ARCH.img.zst       the card image (not for amd64)
+#   edgeswarm-X.Y.Z-ARCH.img.zst       the experimental card image (not for amd64)
 #   edgeswarm-X.Y.Z-ARCH.system        its system, for a bundle that updates cards
 #   edgeswarm-X.Y.Z-client-OS-CPU.tar.gz  the command line for laptops: linux or macos, amd64 or arm64
 #   edgeswarm-X.Y.Z-source.tar.gz      the sources and all pinned inputs, for a build without a network

@@ -72,7 +72,7 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.text(to.package, "package", "PATH",
               "Debian package for Raspberry Pi OS, a directory with one for each architecture, "
-              "or `none` for the card image (default: download them)");
+              "or `none` for the experimental card image (default: download them)");
   syntax.text(to.settings_file, "settings", "FILE",
               "Lines of edgeswarm.conf for all cards, such as those for Wi-Fi");
   syntax.texts(to.ssh_key_files, "ssh-key", "FILE",
@@ -201,7 +201,8 @@ Result<std::string> write_site_files(const SiteRequest& request, const CardFiles
           ? "Flash the card image, and copy edgeswarm.conf and any bundle of each directory\n"
             "to one card's EDGESWARM. Raspberry Pi OS needs all files and a package.\n\n"
           : "Flash Raspberry Pi OS Lite, and copy the files of each directory to one card's\n"
-            "bootfs. The card image needs only edgeswarm.conf and the bundle, in EDGESWARM.\n\n";
+            "bootfs. The experimental card image needs only edgeswarm.conf and the bundle,\n"
+            "in EDGESWARM.\n\n";
   for (size_t i = 0; i < plan.boards.size(); ++i) {
     const std::string directory = request.directory + "/" + plan.boards[i].name;
     ES_CHECK(os::make_directories(directory, 0700));

@@ -142,9 +142,9 @@ Result<BootFiles> package_files(const Console& console, const std::string& path)
   }
   auto files = published_packages(console);
   if (files.ok()) return files;
-  return Error{
-      files.error().code,
-      files.error().message + "; use --package FILE, or --package none for the card image"};
+  return Error{files.error().code,
+               files.error().message +
+                   "; use --package FILE, or --package none for the experimental card image"};
 }
 
 }  // namespace es::client::cli::site
