@@ -68,6 +68,21 @@ TEST_CASE("what an older manager cannot read is refused until it was updated") {
   CHECK_MESSAGE(cluster.violation().empty(), cluster.violation());
 }
 
+TEST_CASE("an upgrade may skip feature levels") {
+  constexpr uint32_t kFarLevel = kSampleLevel + 5;
+  Cluster cluster({.seed = 1, .network = {}, .sync_time = milliseconds(1)});
+  form(cluster, 3, 0);
+  for (size_t i = 0; i < 3; ++i) {
+    cluster.run(seconds(5));
+    CHECK(level_of(cluster) == kFeatureLevel);
+    install(cluster, cluster.board(i), kFarLevel);
+  }
+  REQUIRE(cluster.run_until(seconds(20), [&] { return level_of(cluster) == kFarLevel; }));
+  CHECK(cluster.command(CreateSample{"of a skipped level"}).ok());
+  CHECK(everybody_has(cluster, 1));
+  CHECK_MESSAGE(cluster.violation().empty(), cluster.violation());
+}
+
 TEST_CASE("a manager that is downgraded stops before data that it cannot read, and loses nothing") {
   // The sample is either in the log or in the snapshot
   for (const size_t snapshot_entries : {size_t{1'000}, size_t{3}}) {
