@@ -42,7 +42,7 @@ jobs:
           fetch-depth: 0 # the version depends on the last tag
           persist-credentials: false
 
-      # conda-forge has zig, and some programs of the tests.
+      # conda-forge has zig, MkDocs, and some programs of the tests.
       - uses: mamba-org/setup-micromamba@v2
         if: inputs.command != 'test'
 
@@ -60,6 +60,7 @@ jobs:
         env:
           COMMAND: ${{ inputs.command }}
           ES_NO_SKIPS: 1 # A skip fails the job, unless tests/allowed_skips.txt lists it.
+          ES_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
           ES_RELEASE_URL: ${{ inputs.command == 'release' && format('{0}/{1}/releases', github.server_url, github.repository) || '' }}
 
       # The GPL asks for these beside the images, and Debian's mirrors drop them with the next update.
@@ -98,3 +99,8 @@ jobs:
           path: build/release
           if-no-files-found: error
           compression-level: 0
+
+      - uses: actions/upload-pages-artifact@v4
+        if: inputs.command == 'guide'
+        with:
+          path: build/guide

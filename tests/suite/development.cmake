@@ -1,6 +1,6 @@
 # The rest of the quick tier, and the full tier. Both use only the preset dev.
 
-foreach(group docker e2e qemu engines lint)
+foreach(group docker e2e qemu engines guide lint)
   es_fixture(tools.${group} COMMAND ${dev} tools ${group})
   set_tests_properties(tools.${group} PROPERTIES RESOURCE_LOCK tools)
 endforeach()
@@ -30,6 +30,7 @@ endforeach()
 es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client=oldest)
 
 set(tier full)
+es_test(toolchain.guide_site NEEDS tools.guide COMMAND ${pytest} tests/toolchain/test_guide_site.py)
 foreach(unit cli daemon distribution gossip growth linux_mirrors linux_store node state) # check.scripts fails if another has such cases
   es_test(unit.${unit}.slow FIRST USES background NEEDS build.units
           COMMAND ${programs}/unit_${unit} --test-case=slow:* --source-file-exclude=*/stalled_disk_test.cpp)

@@ -1,4 +1,4 @@
-# usage: ./dev tools docker|e2e|qemu|engines|lint|zig
+# usage: ./dev tools docker|e2e|qemu|engines|guide|lint|zig
 #
 # Fetch programs that only tests need. `./dev test` does this by itself.
 #   docker   the newest client of Docker that can be had, and the oldest that edgeswarm supports; to get a newer one, remove
@@ -8,6 +8,7 @@
 #   qemu     the emulator, and the Debian system of its guests for arm64
 #   lint     clangd, actionlint, pkg-config and PyYAML
 #   engines  Docker and Podman, in which ./dev itself is tested
+#   guide    MkDocs, and GitHub's renderer of Markdown
 #   zig      the compiler of the client
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
@@ -26,9 +27,13 @@ case $#:${1:-}:$(id -u) in
   1:engines:0) fetch_engines || die "cannot fetch Docker and Podman; check the network, and run apt-get update" ;;
   1:docker:* | 1:e2e:* | 1:qemu:* | 1:engines:*) ;;
   1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge; install micromamba, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;
+  1:guide:*)
+    ./dev setup cmark-gfm
+    fetch_mkdocs || warn "cannot fetch MkDocs"
+    ;;
   1:lint:*)
     ./dev setup clangd-19 pkgconf python3-yaml
     fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
     ;;
-  *) die "invalid arguments '$*'; use docker, e2e, qemu, engines, lint or zig" ;;
+  *) die "invalid arguments '$*'; use docker, e2e, qemu, engines, guide, lint or zig" ;;
 esac
