@@ -108,10 +108,9 @@ fetch_login_programs() {
     fetch_packages "$EDGESWARM_CACHE/login-programs" openssh-server libwrap0 libnsl2 sudo # Debian 12
 }
 
-# The packages of Debian 13 that take part in the first boot of Raspberry Pi OS (tests/lib/stock_board.py).
+# The packages of Debian 13 that take part in the first boot of Raspberry Pi OS (tests/lib/stock_board.py). Needs debian.bash.
 fetch_stock_system() (
-  source toolchains/dev/debian.bash
-  directory=$(debian_system "$board_suite" "$(dpkg --print-architecture)" '?essential' cloud-init dbus iproute2 netplan.io \
+  directory=$(debian_system "${board_suite:?}" "$(dpkg --print-architecture)" '?essential' cloud-init dbus iproute2 netplan.io \
     network-manager openssh-server runc systemd-sysv udev) && ln -sfn "$directory/root" "$EDGESWARM_CACHE/stock-system"
 )
 
