@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Measures what the releases of a channel cost a site, with `busybox httpd` at 150 ms a round trip."""
+import contextlib
 import fcntl
 import json
 import os
@@ -31,7 +32,13 @@ class FarLink:
         subprocess.run(["ip", "link", "set", name, "netns", str(machine.pid)], check=True)
         machine.run("sh", "-c", f"ip address add {NEAR} peer {FAR} dev {name} && ip link set {name} txqueuelen 10000 up")
         for work in (self._read, self._write):
-            threading.Thread(target=work, daemon=True).start()
+            threading.Thread(target=self._until_removed, args=(work,), daemon=True).start()
+
+    @staticmethod
+    def _until_removed(work):
+        """The device disappears with the machine."""
+        with contextlib.suppress(OSError):
+            work()
 
     def _read(self):
         while packet := os.read(self._device, 2048):
