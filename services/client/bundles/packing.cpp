@@ -196,6 +196,10 @@ static Status pack_stack(const Console& console, const std::string& name,
     packed["Kind"] = one.kind;
     packed["Name"] = one.name;
     packed["Spec"] = one.spec;
+    // A site would fetch the long list with each release, and only a volume has a use for it.
+    if (one.kind == kBindKind && one.spec.contains("Image") &&
+        text_at(one.spec, "/Use") == kBindAsDirectory)
+      packed["Spec"].erase("Files");
   }
   const ReleaseOrigin origin = origin_of(project.directory);
   list[0]["User"] = origin.user;

@@ -15,7 +15,7 @@ namespace es::client {
 //   Use      kBindAsFile or kBindAsDirectory, which are read-only; kBindAsVolume or kBindAsFileVolume
 //   Missing  true if the path does not exist
 //   Emptied  the paths in it that are volumes of their own, such as "/a/b"
-//   Files    base64: a layers::FileList
+//   Files    base64: a layers::FileList; a bundle omits it for a read-only directory with an Image
 //   Data     base64: an archive (core/model/config_archive.h), or with Owner a plain file
 //   Owner    UID, GID and Mode of a plain file
 //   Archive  with Owner: base64 of the archive of that file

@@ -19,12 +19,14 @@ std::string files_text(int64_t count) {
 }
 
 Result<schema::MergePreview> ask_node(EngineClient& engine, const schema::VolumeOverview& copy,
-                                      const std::string& list) {
+                                      const Json& source) {
+  if (source.contains("Image") && !source.contains("Files"))
+    return not_found("the bundle does not list its files");
   http::ClientRequest request;
   request.method = "PUT";
   request.target = "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/merge-preview" +
                    query({{"node", copy.node_id.to_string()}});
-  request.body = list + '\0';
+  request.body = from_base64(text_at(source, "/Files")).value_or("") + '\0';
   request.timeout_ms = kPreviewTimeoutMs;
   ES_TRY(const http::Response response, engine.request(std::move(request)));
   return read_as<schema::MergePreview>(json::parse_response(response.body));
@@ -60,8 +62,7 @@ void describe_merge(const Console& console, EngineClient& engine, Merge& merge) 
     if (merge.warnings.insert(text).second) console.err("WARNING: " + one_line(text) + "\n");
   };
   for (const schema::VolumeOverview& copy : merge.copies) {
-    const auto preview =
-        ask_node(engine, copy, from_base64(text_at(merge.source.spec, "/Files")).value_or(""));
+    const auto preview = ask_node(engine, copy, merge.source.spec);
     if (!preview.ok()) {
       warn(merge.source.location + "cannot compare " + name + " with its volume (" +
            preview.error().message + "); what a container has changed stays");

@@ -332,7 +332,7 @@ class BindResolver {
       if (bind.is_file)
         volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
       else if (!bind.is_shared && (bind.delivery.part_count > 0 || !bind.delivery.image.empty()) &&
-               !text_at(bind.source.spec, "/Files").empty())
+               (bind.source.spec.contains("Image") || !text_at(bind.source.spec, "/Files").empty()))
         volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
       container(spec)["Mounts"].push_back(std::move(volume));
     }

@@ -122,7 +122,7 @@ def test_platforms_and_bound_directory(lab):
     pins = set()
     for board in ("m1", "m2", "m3"):
         publish(lab, *images, *stack(lab, "both:1", volumes=["./app:/app:ro"]))
-        assert sum(tick(lab, board)) < 2 * SMALL_BYTES or board == "m1"
+        assert sum(tick(lab, board)) < SMALL_BYTES or board == "m1"
         pins.add(lab[board].get("/services/shop_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
     assert len(pins) == 1
 
