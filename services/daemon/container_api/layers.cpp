@@ -89,9 +89,7 @@ std::set<std::string> names_in_use(const state::Tables& tables) {
   return names;
 }
 
-void reply_layers(const CallPtr& call, const std::set<std::string>& names) {
-  const bool has_base = std::ranges::any_of(
-      names, [&](const std::string& name) { return has_repository(*call, repository_of(name)); });
+void reply_layers(const CallPtr& call, bool has_base) {
   reply_later(call, [has_base, wants_chunks = call->flag("chunks"), rehashes = call->flag("rehash"),
                      &store = context_of(call).store](const loop::Job& job) {
     if (rehashes) store.forget_chunk_hashes();
@@ -104,20 +102,21 @@ void reply_layers(const CallPtr& call, const std::set<std::string>& names) {
 }
 
 // Copies each of `bases` in turn, and then replies. If a copy fails, the client sends more.
-void copy_bases(const CallPtr& call, std::vector<ports::PullRequest> bases,
-                const std::set<std::string>& names) {
+void copy_bases(const CallPtr& call, std::vector<ports::PullRequest> bases, bool has_base) {
   ports::ImageDistribution* distribution = call->storage.image_distribution();
-  if (bases.empty() || distribution == nullptr) return reply_layers(call, names);
+  if (bases.empty() || distribution == nullptr) return reply_layers(call, has_base);
   ports::PullRequest base = std::move(bases.back());
   bases.pop_back();
-  distribution->ensure_image(TaskId(), std::move(base), [call, bases, names](const Status&) {
-    copy_bases(call, bases, names);
+  distribution->ensure_image(TaskId(), std::move(base), [call, bases, has_base](const Status&) {
+    copy_bases(call, bases, has_base);
   });
 }
 
 void find_bases(const CallPtr& call, const std::set<std::string>& names) {
+  bool has_base = std::ranges::any_of(
+      names, [&](const std::string& name) { return has_repository(*call, repository_of(name)); });
   const state::Tables* const tables = call->cluster.tables();
-  if (!call->flag("copy") || tables == nullptr) return reply_layers(call, names);
+  if (!call->flag("copy") || tables == nullptr) return reply_layers(call, has_base);
   std::vector<ports::PullRequest> bases;
   for (const std::string& name : call->flag("used") ? names_in_use(*tables) : names) {
     if (bases.size() >= kMaxBaseImages) break;
@@ -126,7 +125,9 @@ void find_bases(const CallPtr& call, const std::set<std::string>& names) {
     for (auto& base : base_in_cluster(call->cluster, name, call->host.board().platform))
       bases.push_back(std::move(base));
   }
-  copy_bases(call, std::move(bases), names);
+  // A copy that is made by an image's ID has no name, so has_repository() would not find it.
+  has_base = has_base || !bases.empty();
+  copy_bases(call, std::move(bases), has_base);
 }
 
 void list_layers(const CallPtr& call) {

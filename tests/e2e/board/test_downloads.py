@@ -97,22 +97,24 @@ def test_whichever_manager_asks(lab, name):
 
 
 def test_two_programs_in_one_repository(lab):
-    def release(build):
+    """The manager copies the earlier images of both, but not that of another repository."""
+    def release(*tags, build):
         services, flags = {}, []
-        for name in ("api", "web"):
-            tag = f"firm:{name}-{build}"
+        for name, tag in zip(("api", "web", "unrelated"), tags):
             flags += "-i", lab.write(f"{name}.tar", archive_of_layers([release_layer(files_of(name), build)], tag))
             services[name] = {"image": tag, "command": SLEEPER, "deploy": {"replicas": 0}}
         publish(lab, *flags, "-s", "firm=" + lab.write("firm/firm.json", json.dumps({"services": services})))
-    release(1)
-    tick(lab)
-    api = lab["m1"].get("/images/firm:api-1/json")["Id"]
 
-    def lacking():
-        return [name for name in ("m2", "m3") if all(one["Id"] != api for one in lab[name].get("/images/json"))]
-    wait_for("the second copy", lambda: len(lacking()) < 2)
-    release(2)
-    assert sum(tick(lab, min(lacking(), default="m2"))) < 4 * FILE_BYTES
+    def lacking(image_id):
+        return {name for name in ("m2", "m3") if all(one["Id"] != image_id for one in lab[name].get("/images/json"))}
+    release("firm:api-1", "firm:web-1", "unrelated:1", build=1)
+    tick(lab)
+    api, unrelated = (lab["m1"].get(f"/images/{tag}/json")["Id"] for tag in ("firm:api-1", "unrelated:1"))
+    wait_for("the second copies", lambda: len(lacking(api)) < 2 and len(lacking(unrelated)) < 2)
+    before = lacking(unrelated)
+    release("firm:api-2", "firm:web-2", build=2)
+    assert sum(tick(lab, min(lacking(api), default="m2"))) < 4 * FILE_BYTES
+    assert lacking(unrelated) >= before
 
 
 def test_platforms_and_bound_directory(lab):
