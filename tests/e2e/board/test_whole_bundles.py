@@ -76,7 +76,7 @@ def test_program_comes_first(lab):
     program = lab.builds.newer()
     tick(lab, 0, "one at a time", with_unknown_member(lab, create(lab, 3, program)))
     await_outcome(lab, "upgraded")
-    tick(lab, 1, "does not understand the bundle (Later")
+    tick(lab, 1, 'does not understand the bundle (unknown field "Later")')
     assert deployed(lab) == ["V=2"] and year_of(lab["w1"]) == lab.builds.year
     lab.www.requests()
     tick(lab, 0, "Applied bundle", create(lab, 4, program))
