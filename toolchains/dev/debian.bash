@@ -36,7 +36,7 @@ deb [$debian_keyring] $main $suite main non-free-firmware
 ${security:+deb [$debian_keyring] $security $suite-security main non-free-firmware}
 SOURCES
   private_apt_get update
-  private_apt_get --download-only --no-install-recommends --yes install "$@"
+  private_apt_get --download-only --no-install-recommends --yes install "$@" || return
   mv "$private_apt"/cache/archives/*.deb .
 }
 
@@ -75,9 +75,9 @@ debian_system() (
     rm -rf "$directory.new"
     mkdir -p "$directory.new/root"
     cd "$directory.new"
-    download_with_dependencies "$@" >&2
+    download_with_dependencies "$@" >&2 || exit # `set -e` has no effect if a caller tests the status
     for package in *.deb; do
-      dpkg-deb --fsys-tarfile "$package" | tar -x --preserve-permissions --no-same-owner --keep-directory-symlink -C root
+      dpkg-deb --fsys-tarfile "$package" | tar -x --preserve-permissions --no-same-owner --keep-directory-symlink -C root || exit
       dpkg-deb --show --showformat="$versions_format" "$package" >>versions
     done
     rm -rf apt ./*.deb

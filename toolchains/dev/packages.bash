@@ -204,7 +204,7 @@ fetch_docker_clients() {
 # The programs of other people that tests/e2e and tests/bench/test_costs.py use. Only test_tools.py skips those that are missing.
 fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
-  ./dev setup ethtool fish groff-base jq tmux zsh "$(uname -m)" # tests make packages, which list the sources of the product
+  ./dev setup e2fsprogs ethtool fish groff-base jq openssl tmux zsh "$(uname -m)" # tests make packages, which list the sources of the product
   ./dev setup python3-hypothesis tini # for tests/differential; Docker needs tini for `init: true`
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   command -v chromium >/dev/null || ./dev setup chromium fonts-dejavu-core || warn "cannot install Chromium"
