@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from lib.dhcp import DhcpServer
 from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.laptop import laptop_or_skip
 from lib.published import copy_with_key, make_key
@@ -86,6 +87,7 @@ def test_a_failed_download_writes_no_cards(lab, laptop):
 def test_wifi_and_a_late_package(lab, laptop):
     """A card without a package says so. NetworkManager gets the Wi-Fi, and cloud-init keeps no copy of its password."""
     create(laptop, "-o barn barn no=192.168.7.2/24", f"wifi-ssid = Café 1\nwifi-password = {PASSWORD}\nwifi-country = no\ndns = 9.9.9.9\n")
+    DhcpServer(lab).start(110)  # The board has no radio, so it needs its cable.
     board = StockBoard(lab, "no", laptop, f"{laptop.directory}/barn/no").power_on()
     error = board.boot / "edgeswarm-error.txt"
     assert os.path.basename(laptop.package) in wait_for("the error", lambda: error.exists() and error.read_text(), 180, 0.2)
@@ -99,5 +101,5 @@ def test_wifi_and_a_late_package(lab, laptop):
     shown = board.sh(f"LC_ALL=C.UTF-8 nmcli -s -e no -g {fields} connection show 'site-wlan0-Café 1'")
     assert shown.splitlines() == ["Café 1", PASSWORD, "192.168.7.2/24", "9.9.9.9"]
     assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country NO"
-    assert {os.path.dirname(path) for path in files_with(board, "hush")} == {"boot/firmware", "etc/NetworkManager/system-connections"}
+    assert {os.path.dirname(path) for path in files_with(board, "hush:")} == {"boot/firmware", "etc/NetworkManager/system-connections"}
     board.power_off()

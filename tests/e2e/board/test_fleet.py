@@ -108,6 +108,8 @@ def test_guide(lab):
         fleet.follow("Keys and cards")
         for site in sites:
             fleet.switch_on(site)
+            knock = lab.lan.machine.run("timeout", "0.5", "bash", "-c", f": </dev/tcp/{lab[f'{site}-1'].ip}/2377", check=False)
+            assert knock.returncode == 124, "the site has answered"
         fleet.follow("Publish a release")
         assert fleet.report("farm")["SiteKey"] == (fleet.home / ".config/edgeswarm/farm.pub").read_text().strip()
         password = (fleet.home / "berlin.password").read_text().strip()

@@ -24,11 +24,15 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /login\r\nContent-Length: 0\r\n\r\n" % self.server.status)
 
 
+def bundle(lab, *arguments):
+    return subprocess.check_output([lab.binary, "bundle", *arguments], text=True)
+
+
 @pytest.fixture(scope="module")
 def lab(lab):
     lab.form(("m1", "m2"), ("w1",))
     lab.key = f"{lab.directory}/key"
-    lab.settings = f"{lab['m1'].es('bundle', 'key', lab.key)}\nsite-name = shop\nreport-url = http://me:hush@{SWITCH_ADDRESS}{TARGET}\n"
+    lab.settings = f"{bundle(lab, 'key', lab.key)}\nsite-name = shop\nreport-url = http://me:hush@{SWITCH_ADDRESS}{TARGET}\n"
     with lab.lan.machine.in_network(lambda: socketserver.TCPServer((SWITCH_ADDRESS, 80), Receiver)) as lab.server:
         threading.Thread(target=lab.server.serve_forever, daemon=True).start()
         yield lab
@@ -71,11 +75,12 @@ def test_a_server_that_refuses(lab):
 def test_output_outlives_its_service(lab):
     """The other manager has it, too. Neither that of the task nor that of its health check is reported by default."""
     good = {"image": "busybox", "command": ["sh", "-c", "echo private log; sleep 1d"], "stop_grace_period": "0s"}
-    bad = {**good, "healthcheck": {"test": "echo private check; false", "interval": "200ms", "retries": 2}}
+    bad = {**good, "labels": {"edgeswarm.unhealthy": "restart"},
+           "healthcheck": {"test": "echo private check; false", "interval": "200ms", "retries": 2}}
     for code, services in enumerate(({"a": good}, {"a": good, "b": bad})):
-        stack, bundle = lab.write("stack/compose.yaml", json.dumps({"services": services})), f"{lab.directory}/a.bundle"
-        lab["m1"].es("bundle", "create", "-k", lab.key, "--sequence", str(code + 1), "-s", f"shop={stack}", bundle)
-        result = lab["m1"].on_board("bundle", "apply", "--config", lab.write("conf", lab.settings + "report-logs = yes"), bundle)
+        stack, file = lab.write("stack/compose.yaml", json.dumps({"services": services})), f"{lab.directory}/a.bundle"
+        bundle(lab, "create", "-k", lab.key, "--sequence", str(code + 1), "-s", f"shop={stack}", file)
+        result = lab["m1"].on_board("bundle", "apply", "--config", lab.write("conf", lab.settings + "report-logs = yes"), file)
         assert result.returncode == code, result
     wait_for("the removal of the service", lambda: len(lab["m2"].get("/services")) == 1)
     report = printed(lab, "m2", "report-logs = yes")
@@ -116,7 +121,7 @@ def test_table(lab, tmp_path):
     os.mkfifo(tmp_path / "fifo.json")
     os.mkfifo(tmp_path / "s2.bundle")
     os.symlink("s1.json", tmp_path / "link.json")
-    lab["m1"].es("bundle", "create", "-k", lab.key, "--site", "unheard", "--window", "any", f"{tmp_path}/unheard.bundle")
+    bundle(lab, "create", "-k", lab.key, "--site", "unheard", "--window", "any", f"{tmp_path}/unheard.bundle")
 
     before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     code, table = run_in_terminal([lab.binary, "site", "ls", tmp_path], "", os.environ)

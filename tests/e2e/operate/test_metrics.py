@@ -114,8 +114,8 @@ def test_guide(lab, services):
     def served():
         return {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
     key, bundle = f"{lab.directory}/key", f"{lab.directory}/a.bundle"
-    settings = lab.write("bundle.conf", lab["m1"].es("bundle", "key", key))
-    lab["m1"].es("bundle", "create", "-k", key, "--sequence", "1798761600", "-i", lab.image(), bundle)
+    settings = lab.write("bundle.conf", lab["m1"].on_board("bundle", "key", key).stdout)
+    lab["m1"].on_board("bundle", "create", "-k", key, "--sequence", "1798761600", "-i", lab.image(), bundle).check_returncode()
     lab["m1"].on_board("bundle", "apply", "--config", settings, bundle).check_returncode()
     assert 'edgeswarm_bundle_sequence{channel="default"} 1798761600\n' in lab.leader().get("/metrics")
     seen = served()
