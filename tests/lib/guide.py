@@ -26,7 +26,7 @@ MAX_BOARDS = 9
 VARIABLE = ((r"\b[0-9a-z]{25}\b|^[0-9a-z]{12}\b", "ID"), (r"\b\d+[sm]$", "AGE"), (r"pi-\d(?= Running)", "NODE"),
             (r"^\d+ problems?", "PROBLEMS"),
             (r"^(\S+ [a-z]+) \d+[smh]\w* (\d+) \S+ (\d+/\d+)", r"\1 AGE \2 VERSION \3"))  # a row of `site ls`
-FAILURE = re.compile(r"edgeswarm: |PROBLEMS|\S+ (silent|broken) AGE")
+FAILURE = re.compile(r"edgeswarm: |PROBLEMS|SITE STATE [A-Z ]+ \S+ (silent|broken) ")
 
 
 def normalized(line):

@@ -9,6 +9,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/base/version_order.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/directory.h"
@@ -37,15 +38,27 @@ std::string cell_text(std::string_view text, size_t max_bytes) {
   return cell;
 }
 
+// If the terminal had to wrap a line, its rest could pass for the row of another site. A table wraps
+// only between words, and takes each character for one column.
+std::string note_text(std::string_view text) {
+  constexpr uint32_t kFirstWideCodePoint = 0x1100;
+  const std::string line = one_line(shortened(text, 300));
+  std::string narrow;
+  for (std::string_view rest = line; !rest.empty();) {
+    const CodePoint next = first_code_point(rest);
+    narrow += next.value < kFirstWideCodePoint ? rest.substr(0, next.size) : "?";
+    rest.remove_prefix(next.size);
+  }
+  std::vector<std::string> words;
+  for (const std::string_view word : split_nonempty(narrow, ' '))
+    words.push_back(shortened(word, 72));
+  return joined_with(words, " ");
+}
+
 void worsen(SiteRow& row, SiteState state, const std::string& cause) {
   if (state >= row.state) return;
   row.state = state;
-  // A table wraps lines only between words.
-  const std::string line = one_line(shortened(cause, 300));
-  std::vector<std::string> words;
-  for (const std::string_view word : split_nonempty(line, ' '))
-    words.push_back(shortened(word, 72));
-  row.cause = joined_with(words, " ");
+  row.cause = note_text(cause);
 }
 
 // Returns the names without `suffix`. Servers and macOS keep files of their own under hidden names.
@@ -137,6 +150,10 @@ void judge_report(const SiteReport& report, SiteRow& row) {
     worsen(row, channel.outcome == BundleOutcome::kFailed ? kBroken : kBehind,
            "bundle " + channel.name + ": " + cause);
   }
+  for (const ReportedNode& node : report.nodes) {
+    if (node.state == schema::NodeCondition::kDown)
+      worsen(row, kWarning, "node " + node.name + " is down");
+  }
 }
 
 // The digests are compared, because a site with a higher sequence may run the file of a thief.
@@ -163,10 +180,12 @@ ListedSite read_site(const std::string& name, bool has_bundle, const SiteListOpt
   // A cluster without a name reports its ID.
   if (report->site != name && report->site != report->cluster_id) {
     worsen(row, SiteState::kInvalid,
-           "the file has a report of the site " + cell_text(report->site, 64));
+           "it is the report of another site, and belongs in " + cell_text(report->site, 64) +
+               ".json");
     return site;
   }
   judge_report(*report, row);
+  row.has_bundle = has_bundle;
   if (has_bundle) {
     compare_with_published(
         *report, read_published_bundle(options.bundle_directory + "/" + name + ".bundle"), row);
@@ -175,7 +194,7 @@ ListedSite read_site(const std::string& name, bool has_bundle, const SiteListOpt
       site.running[shortened(one.name)] = {one.sequence, shortened(one.digest), one.key_list};
   }
   if (row.age && *row.age > options.silence_timeout)
-    worsen(row, SiteState::kSilent, row.cause.empty() ? "" : "at its last report, " + row.cause);
+    worsen(row, SiteState::kSilent, row.cause.empty() ? "" : "last report: " + row.cause);
   return site;
 }
 

@@ -32,6 +32,7 @@ struct SiteRow {
   std::string version = {};          // the oldest of its nodes
   std::string nodes = {};            // "2/3" are ready
   std::string key_list = {};
+  bool has_bundle = false;  // it was compared with its SITE.bundle
 };
 
 struct PublishedBundle {

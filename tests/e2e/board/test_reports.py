@@ -108,7 +108,9 @@ def test_table(lab, tmp_path):
         write(f"s{number}", Time="1970-01-01T00:00:09Z", Later={"a": 1})
     write("boaster", 2**64 - 1)
     write("late", 4)
-    assert subprocess.run([lab.binary, "site", "ls", tmp_path], capture_output=True, check=False).returncode == 0
+    listed = subprocess.run([lab.binary, "site", "ls", tmp_path], capture_output=True, text=True, check=True)
+    assert listed.stdout.count(" behind ") == 1 and "--bundles" in listed.stderr
+    write("boaster", Nodes=[{"Name": "漢 " * 99, "State": "down"}])
     write("impostor", Site="s1")
     write("newer", Format=2)
     write("escapes", Problems=[{"Severity": "error", "Cause": "\x1b]0;a\x07\n\u202e" + "x" * 9999}], Nodes=[{"Version": "\x1b" * 99}])
@@ -126,13 +128,13 @@ def test_table(lab, tmp_path):
     before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     code, table = run_in_terminal([lab.binary, "site", "ls", tmp_path], "", os.environ)
     assert sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s < TIMEOUT_SCALE
-    assert code == 1 and all(len(line) <= 80 and line.isprintable() for line in table.splitlines()), table[:3000]
+    assert code == 1 and all(len(line) <= 80 and line.isprintable() and "漢" not in line for line in table.splitlines()), table[:3000]
     states = {}
     for name, state, *_ in (line.split() for line in table.splitlines()[1:] if line[0] != " "):
         states.setdefault(state, set()).add(name)
-    assert list(states) == ["invalid", "silent", "broken", "behind", "ok"] and len(states.pop("ok")) == 1000
+    assert list(states) == ["invalid", "silent", "broken", "behind", "warning", "ok"] and len(states.pop("ok")) == 999
     assert states == {"invalid": {"impostor", "newer", "deep", "empty", "huge", "a?b", "fifo", "link"},
-                      "silent": {"old", "future", "unheard"}, "broken": {"escapes"}, "behind": {"late", "s2"}}
+                      "silent": {"old", "future", "unheard"}, "broken": {"escapes"}, "behind": {"late", "s2"}, "warning": {"boaster"}}
 
 
 def test_without_a_quorum(lab):

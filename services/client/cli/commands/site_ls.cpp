@@ -1,5 +1,7 @@
 // site ls: one table from the reports of many sites (docs/decisions/0099).
 
+#include <set>
+
 #include "core/base/amount.h"
 #include "core/model/volume_mirror.h"
 #include "services/client/cli/args/common_flags.h"
@@ -9,6 +11,22 @@
 #include "services/client/fleet/site_list.h"
 
 namespace es::client::cli {
+
+namespace {
+
+// Reports alone do not tell a site that has missed its own file from one that is pinned.
+void warn_of_uncompared_sites(const Console& console, const std::vector<fleet::SiteRow>& sites) {
+  std::set<std::string> sequences;
+  for (const fleet::SiteRow& site : sites) {
+    if (!site.has_bundle && site.state > fleet::SiteState::kBehind) sequences.insert(site.sequence);
+  }
+  if (sequences.size() < 2) return;
+  console.err(
+      "WARNING: the sequences differ. To see all sites that are behind, name the\n"
+      "directory with each SITE.bundle in --bundles.\n");
+}
+
+}  // namespace
 
 Result<int> site_ls(Call& call) {
   fleet::SiteListOptions options;
@@ -43,6 +61,7 @@ Result<int> site_ls(Call& call) {
     listing.notes.push_back(site.cause);
   }
   ES_CHECK(listing.print(call.console, format));
+  warn_of_uncompared_sites(call.console, sites);
   return sites.front().state <= fleet::SiteState::kBroken ? kExitFailure : kExitSuccess;
 }
 
