@@ -5,8 +5,10 @@
 
 #include <algorithm>
 
+#include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
@@ -56,6 +58,32 @@ Result<Content> pack_bind_source(const compose::StackObject& source,
   ES_TRY(const auto archive, open_file_image(source.spec));
   ES_TRY(os::FileHandle file, copy_to_temporary_file(*archive));
   return pack_archive(source.name, file, shared);
+}
+
+// A service that binds the whole project would publish the very files whose content is sealed.
+Status check_unsealed_source(const compose::StackObject& source,
+                             const std::vector<compose::StackObject>& objects,
+                             const std::vector<std::string>& env_files) {
+  std::vector<std::string> secrets;
+  for (const std::string& path : env_files)
+    secrets.push_back(os::read_file(path, kMaxStackBytes).value_or(""));
+  for (const compose::StackObject& one : objects) {
+    if (one.kind == "secret")
+      secrets.push_back(from_base64(text_at(one.spec, "/Data")).value_or(""));
+  }
+  ES_TRY(const layers::FileList files,
+         layers::parse_file_list(from_base64(text_at(source.spec, "/Files")).value_or("")));
+  for (const std::string& secret : secrets) {
+    layers::StringSource content(secret);
+    ES_TRY(const std::string digest, layers::content_digest(content));
+    for (const auto& [path, file] : files) {
+      if (file.size_bytes == 0 || file.digest != digest) continue;
+      return invalid(source.location + source.name + path +
+                     " is secret, but its directory is too large to be sealed; move the file, or "
+                     "bind only what the service needs");
+    }
+  }
+  return {};
 }
 
 Labels logins_to_seal(const Console& console, const std::string& stack,
@@ -184,6 +212,7 @@ static Status pack_stack(const Console& console, const std::string& name,
     if (one.kind == kBindKind && one.spec.contains("Error"))
       return invalid(one.location + text_at(one.spec, "/Error"));
     if (one.kind == kBindKind && one.spec.contains("Image")) {
+      if (options.is_sealed) ES_CHECK(check_unsealed_source(one, objects, options.env_files));
       Result<Content> image = pack_bind_source(one, options.shared);
       if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
       contents.push_back(std::move(*image));

@@ -94,6 +94,17 @@ def test_nothing_secret_is_packed_without_a_key(lab):
     assert lab.file.read_bytes() == b""
 
 
+def test_a_directory_that_cannot_be_sealed_has_no_secret(lab):
+    lab.write("large/data", bytes(2 << 20))
+    stack = lab.write("large.yaml", STACK.replace("environment: [TOKEN]", "volumes: [./large:/app:ro]"))
+    variables = pathlib.Path(lab.directory, "shop-7.env")
+    for content, is_refused in (("hush-2", True), (variables.read_text(), True), ("public", False)):
+        lab.write("password", "hush-2")
+        lab.write("large/copy", content)
+        made = laptop(lab, "create", "-k", lab.key, "--site", lab.site, "--env-file", variables, "-s", f"a={stack}", lab.file)
+        assert (made.returncode != 0) == ("./large/copy is secret" in made.stderr) == is_refused, made.stderr
+
+
 def test_secret_login_and_alert_arrive(lab):
     manager = lab["m1"]
     manager.es("alert", "add", "by-hand", "--url", URL)
