@@ -43,7 +43,8 @@ def laptop(lab, *args, refusal=None):
 
 def create(lab, key, version, sequence, *flags):
     """Returns the path of a bundle with a stack, unless the flags add a program."""
-    web = {"image": "busybox", "command": ["sleep", "9999"], "stop_grace_period": "0s", "environment": [f"V={version}.{sequence}"]}
+    web = {"image": "busybox", "command": ["sleep", "9999"], "stop_grace_period": "0s", "environment": [f"V={version}.{sequence}"],
+           "deploy": {"update_config": {"monitor": "1s"}}}
     stack = () if "-p" in flags else ("-s", "shop=" + lab.write("project/stack.json", json.dumps({"services": {"web": web}})))
     path = pathlib.Path(lab.directory, f"{next(NUMBERS)}.bundle")
     key_list = ("--key-list", f"{version}.list") if version else ()

@@ -113,7 +113,7 @@ def test_secret_login_and_alert_arrive(lab):
     apply(manager)
     assert in_task(manager, "sh", "-c", "echo $TOKEN $(cat /run/secrets/password)") == "hush-token hush-1"
     assert alerts(manager) == ["by-hand@shop-7", "team@shop-7"]
-    assert "hush-" not in manager.log_tail(1000)
+    assert "hush-" not in manager.log_tail(1000) and not manager.files_with("hush-")
 
 
 def test_only_a_changed_secret_is_a_release(lab):
@@ -160,7 +160,7 @@ def test_a_restore_brings_the_key_back(lab):
     lab["m1"].es("backup", "create", *STATE_ONLY, *key_flags(lab), backup)
     new.es("leave")
     lab["m1"].power_off()
-    new.es("restore", *key_flags(lab), backup, timeout=180)
+    new.es("restore", "--wait", "0s", *key_flags(lab), backup, timeout=180)
     assert new.es("site", "key") == pathlib.Path(lab.site).read_text()
     apply(new, create(lab, "--alerts", lab.write("alerts", f"later --url {URL}")))
     assert alerts(new) == ["by-hand@shop-7", "later@shop-7"]
