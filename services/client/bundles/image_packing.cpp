@@ -127,7 +127,9 @@ Result<Content> add_shared_file(const SharedDirectory& shared, const os::FileHan
   ES_TRY(os::FileHandle file, os::create_file(scratch, "", 0644));
   layers::VerifiedSource bytes(from_start(archive), digest,
                                corrupt("it changed while it was read"));
-  ES_TRY(Content content, convert_archive(bytes, std::move(file), scratch));
+  Result<Content> converted = convert_archive(bytes, std::move(file), scratch);
+  if (!converted.ok()) unlink(scratch.c_str());
+  ES_TRY(Content content, std::move(converted));
   if (fsync(content.file.get()) != 0) return os::os_error("cannot sync " + scratch);
   ES_TRY(const std::string name, part_file_name(content.part));
   ES_CHECK(os::rename_durably(scratch, shared.path + "/" + name));
@@ -173,7 +175,11 @@ Result<SharedDirectory> SharedDirectory::open(const std::string& path,
   const auto [up, down] = std::ranges::mismatch(from_names, to_names);
   std::vector<std::string> steps(static_cast<size_t>(from_names.end() - up), "..");
   for (auto name = down; name != to_names.end(); ++name) steps.emplace_back(*name);
-  return SharedDirectory{path, steps.empty() ? "." : joined_with(steps, "/"), &key};
+  Part example;
+  example.digest = layers::digest_of("");
+  example.directory = steps.empty() ? "." : joined_with(steps, "/");
+  ES_CHECK(shared_path(example));
+  return SharedDirectory{path, example.directory, &key};
 }
 
 Result<Content> pack_archive(const std::string& name, const os::FileHandle& archive,
@@ -182,10 +188,7 @@ Result<Content> pack_archive(const std::string& name, const os::FileHandle& arch
          shared != nullptr ? share_archive(*shared, archive) : embed_archive(archive));
   Part& part = content.part;
   part.name = name;
-  if (shared != nullptr) {
-    part.directory = shared->relative_path;
-    ES_CHECK(shared_path(part));
-  }
+  if (shared != nullptr) part.directory = shared->relative_path;
   ES_TRY(const layers::Block root, root_block(part));
   auto blocks = blocks_in_file(os::FileHandle(dup(content.file.get())), 0,
                                corrupt("its converted copy has changed on the disk"));

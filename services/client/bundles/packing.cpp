@@ -144,6 +144,11 @@ layers::VerifiedSource Content::read() const {
 
 Result<Content> pack_images(const std::string& path, const SharedDirectory* shared) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
+  // An archive that is shared is read twice, which a pipe does not allow.
+  if (shared != nullptr && lseek(file.get(), 0, SEEK_CUR) < 0) {
+    layers::FilePart stream(std::move(file));
+    ES_TRY(file, copy_to_temporary_file(stream));
+  }
   Result<Content> content = pack_archive(file_name(path), file, shared);
   if (!content.ok()) return prefixed(path + ": ", content.error());
   if (content->part.platforms.empty())

@@ -239,3 +239,13 @@ def test_cache_of_shared_images(lab):
     for path in directory.glob(".cache/*"):
         path.write_bytes(entry)
     assert share(archive) == second
+
+
+def test_shared_images_from_a_pipe(lab):
+    """A command that fails leaves no file behind."""
+    archive = pathlib.Path(image(lab, "piped", 1)[1]).read_bytes()
+    for name, content, is_valid in (("cut", archive[:1_500_000], False), ("a b", archive, False), ("piped", archive, True)):
+        directory = pathlib.Path(lab.www.root, name)
+        words = ("bundle", "create", "-k", lab.key, "-i", "/dev/stdin", "--shared", directory, f"{lab.www.root}/piped.bundle")
+        result = subprocess.run([lab.binary, *words], input=content, capture_output=True)
+        assert (result.returncode == 0) == is_valid == any(one.is_file() for one in directory.rglob("*")), result
