@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from lib.archives import archive_of_layers, random_layer
 from lib.lab import ROOT
 from lib.lan import PREFIX
 from lib.laptop import FreshBoard, Laptop, missing_for_logins
@@ -277,8 +278,7 @@ def test_usb_stick_and_a_dead_board(lab, laptop):
     """A large bundle comes from a stick that is plugged in later. After site-wait, a board that stays off delays nothing."""
     if shutil.which("mkfs.ext4") is None or not os.path.exists("/dev/loop-control"):
         pytest.skip("needs mkfs.ext4 and loop devices")
-    large = shutil.copy(lab.image("other:latest"), f"{lab.directory}/large.tar")
-    subprocess.run(["tar", "-rf", large, "-C", lab.directory, os.path.basename(lab.write("padding", bytes(48 << 20)))], check=True)
+    large = lab.write("large.tar", archive_of_layers([random_layer(49 << 20)], "other:latest"))
     output, (first, second, _) = make_site(lab, laptop, "e", ["e1", "e2", "e3"], f"-i {large} --managers 1", "site-wait = 2s\n")
     assert "does not fit on a card" in output and os.listdir(first.boot) == ["edgeswarm.conf"]
     for board in (first, second):
