@@ -336,11 +336,12 @@ Status Installer::set_alerts() {
     console_.out("To set the bundle's alerts, apply it on a manager.\n");
     return {};
   }
-  if (options_.is_first) {
-    // The bundle of the cards must not replace the alerts that a later one may have brought.
-    ES_TRY(const Channel channel, fetch_channel(engine_, manifest_.name));
+  if (id_.is_first()) {
+    // The bundle of the cards must not replace the alerts that a later one of any name has brought.
+    ES_TRY(const auto channels, fetch_channels(engine_));
+    const auto has_later = [](const Channel& one) { return one.claim || !one.last.is_first(); };
     ES_TRY(const Json alerts, engine_.get("/edgeswarm/v1/alerts"));
-    if (channel.last.is_newer_than(id_) && !alerts.empty()) return {};
+    if (std::ranges::any_of(channels, has_later) && !alerts.empty()) return {};
   }
   ES_TRY(const bool is_new, is_new_for_cluster());
   return is_new ? apply_alerts(console_, engine_, bundle_) : Status();

@@ -66,3 +66,12 @@ def test_program_system_and_stack(lab):
     assert (year_of(lab["m1"]), lab["m1"].boots[-1], deployed(lab)) == (lab.systems.year, lab.systems.version, ["V=0"])
     tick_until(lab, "applied")
     assert deployed(lab) == ["V=2"] and not [kind for kind, _ in problems(lab["m1"]) if kind.startswith(("bundle", "upgrade", "site"))]
+
+
+@pytest.mark.story
+def test_first_bundle_keeps_later_alerts(lab):
+    key = lab.write("shop.pub", lab["m1"].es("site", "key"))
+    for host, flags in (("new", ("--name", "later")), ("old", ("--name", "cards", "--sequence", "0"))):
+        alerts = lab.write("alerts", f"owner --url http://{host}.example/\n")
+        run(lab, "bundle", "apply", lab.systems.bundle(None, "--site", key, "--alerts", alerts, *flags))
+        assert "new.example" in lab["m1"].es("alert", "ls")
