@@ -61,10 +61,10 @@ class WebServers:
     def publish(self, name, content):
         """Each file gets another time, because the ETag of nginx has only whole seconds."""
         self._published += 1
-        with open(f"{self.root}/new", "wb") as file:
+        with open(f"{self.root}/.new", "wb") as file:
             file.write(content)
-        os.utime(f"{self.root}/new", (self._published, self._published))
-        os.replace(f"{self.root}/new", f"{self.root}/{name}")
+        os.utime(f"{self.root}/.new", (self._published, self._published))
+        os.replace(f"{self.root}/.new", f"{self.root}/{name}")
 
     def requests(self):
         """Of nginx, since the last call: the client, the status, the bytes sent, and the range asked for."""

@@ -90,6 +90,8 @@ def test_prune_from_the_second_server(lab):
     # The second server must not hide that the site misses an update.
     series.create("--site", "paris", series.stack("shop"), at=["first"])
     assert series.tick(code=1) == 4 and series.problems() == {"bundle-refused"}
+    series.create(at=["first"])
+    assert series.tick() == 6 and not series.problems()
 
 
 def test_move(lab):
