@@ -9,6 +9,7 @@
 
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::client::channel {
@@ -51,6 +52,11 @@ std::set<std::string> unused_usb_devices() {
 std::string insertion_of(const std::string& device) {
   struct stat file{};
   return stat(("/dev/" + device).c_str(), &file) == 0 ? std::to_string(file.st_ino) : "";
+}
+
+// Despite MS_SILENT, the driver logs three errors for any other disk, and the log may be on the card.
+bool has_exfat_signature(const std::string& device) {
+  return os::read_small_file("/dev/" + device, 11).value_or("").ends_with("EXFAT   ");
 }
 
 }  // namespace
@@ -101,11 +107,10 @@ bool UsbStick::attach(bool is_writable) const {
   const auto mount_as = [&](const char* type, const char* options) {
     return mount(("/dev/" + device_).c_str(), mount_point_.c_str(), type, flags, options) == 0;
   };
+  if (has_exfat_signature(device_)) return mount_as("exfat", nullptr);
+  if (mount_as("vfat", nullptr)) return true;
   // The search ends at a stick that is write-protected, so that errno says this.
-  for (const char* type : {"vfat", "exfat"}) {
-    if (mount_as(type, nullptr)) return true;
-    if (errno == EROFS || errno == EACCES) return false;
-  }
+  if (errno == EROFS || errno == EACCES) return false;
   return mount_as("ext4", is_writable ? "errors=remount-ro" : "errors=remount-ro,noload");
 }
 
