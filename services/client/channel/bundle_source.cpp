@@ -51,7 +51,8 @@ class StickSource final : public BundleSource {
     if (std::exchange(is_verified_, true)) return {};
     const Status verified = opened.verify();
     if (!verified.ok()) file_.emplace(verified.error());
-    return verified;
+    ES_CHECK(file());
+    return {};
   }
   Result<bundle::BundleFile> download() override {
     ES_CHECK(prepare());  // The claim may be from an earlier run, with another stick.
@@ -63,7 +64,12 @@ class StickSource final : public BundleSource {
   // The header is read once, because a stick could return another one after the checks.
   Result<bundle::BundleFile> file() const {
     if (!file_) file_.emplace(bundle::BundleFile::open(path_, &trust_));
-    return *file_;
+    if (file_->ok()) return *file_;
+    // The path is that of a private mount, and so means nothing to a user.
+    const Error& error = file_->error();
+    if (!error.message.starts_with(path_))
+      return prefixed("the USB stick is faulty or was pulled: ", error);
+    return Error{error.code, title() + error.message.substr(path_.size())};
   }
 
   const std::string path_;

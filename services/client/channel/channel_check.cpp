@@ -214,6 +214,8 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Hea
   };
   const Status done = bundles::install(console_, engine_, *file, install);
   if (!is_still_open) return Outcome{kPostponed, ""};
+  if (!done.ok() && is_from_stick() && !source_->check().ok())
+    return record_error(id, precondition("the USB stick was pulled too early; plug it in again"));
   if (!done.ok()) return record_error(id, done.error());
   ES_TRY(row_, bundles::fetch_channel(engine_, name_));
   if (has_claim()) return Outcome{kCurrent, "Bundle " + header.manifest.title() + " is under way."};
