@@ -1,4 +1,5 @@
 """A bundle changes its site, and comes from a second server or a USB stick (docs/guide/channels.md)."""
+import concurrent.futures
 import datetime
 import json
 import os
@@ -40,8 +41,8 @@ class Series:
             self.lab.www.publish(name, path.read_bytes())
         return path.read_bytes()
 
-    def stack(self, name):
-        service = {"image": "busybox", "command": SLEEPER[1:], "volumes": ["data:/data"], "stop_grace_period": "0s"}
+    def stack(self, name, **more):
+        service = {"image": "busybox", "command": SLEEPER[1:], "volumes": ["data:/data"], "stop_grace_period": "0s", **more}
         return f"--stack={name}=" + self.lab.write("stack.json", json.dumps({"services": {"a": service}, "volumes": {"data": {}}}))
 
     def tick(self, on="m1", code=0):
@@ -147,6 +148,29 @@ def test_stick(lab):
         assert b"bundle-refused" not in stick.read("berlin.json") and victim.read_text() == "safe"
         written = stick.written_sectors()
         assert series.tick(on="m2") == 1 and stick.written_sectors() == written
+
+
+def test_stick_waits_for_nobody(lab):
+    """Another manager has the claim, but its server lacks the images. The next stick comes while this manager is busy."""
+    series = Series(lab, "visit", "visit", more="bundle-usb = yes")
+    gate = pathlib.Path(lab.write("gate/closed", ""))
+    check = {"test": "test ! -e /gate/closed", "interval": "200ms", "retries": 1000}
+    stack = series.stack("gated", volumes=[f"{gate.parent}:/gate"], healthcheck=check)
+    content = series.create("--shared", f"{lab.directory}/images", "-i", lab.image("third:latest"), stack, at=["visit"])
+    assert series.tick(code=1) == 0
+    assert any(row["Name"] == "visit" and row.get("Claim") for row in lab["m1"].get("/edgeswarm/v1/channels"))
+    with UsbStick(lab) as first, UsbStick(lab) as second, concurrent.futures.ThreadPoolExecutor() as pool:
+        with first.mounted() as top:
+            (top / "berlin.bundle").write_bytes(content)
+            shutil.copytree(f"{lab.directory}/images", top / "images")
+        second.write("berlin.bundle", series.create())
+        first.plug(lab["m2"])
+        run = pool.submit(series.tick, on="m2")
+        wait_for("the release", lambda: "gated" in lab["m1"].es("stack", "ls"))
+        first.pull()
+        second.plug(lab["m2"])
+        gate.unlink()
+        assert run.result() == 2 and second.read("berlin.json") and not first.read("berlin.json")
 
 
 def test_remove_node(lab):
