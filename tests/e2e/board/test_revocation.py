@@ -78,6 +78,9 @@ def test_the_laptop_refuses_wrong_keys(lab):
     laptop(lab, "bundle", "create", "-k", "stolen", "--key-list", "2.list", "-i", lab.image(), "x", refusal="not on the key list")
     laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", "root.pub", "x", refusal="is the root key")
     laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", "new.pub", "root", refusal="is not a key list")
+    laptop(lab, "bundle", "create", "-k", "new", "-i", lab.image(), "root", refusal="root exists, and is not a bundle")
+    for replaceable in (lab.write("damaged.bundle", "junk"), lab.write("first-empty", ""), "first-empty"):
+        laptop(lab, "bundle", "create", "-k", "new", "-i", lab.image(), replaceable)
     subprocess.run(["ssh-keygen", "-q", "-N", "", "-t", "ed25519", "-f", f"{lab.directory}/id"], check=True)
     site = ("site", "create", "--ssh-key", "id.pub", "-o", "cards", "barn", "pi-1", "pi-2")
     laptop(lab, *site, "--root-key", "root", refusal="is a private key")

@@ -1,3 +1,5 @@
+#include <sys/stat.h>
+
 #include <algorithm>
 
 #include "core/base/printable.h"
@@ -256,6 +258,15 @@ Result<int> apply_file(Call& call, const std::string& path, const std::string& n
   return kExitSuccess;
 }
 
+// After a forgotten flag, the last word may be a key or an archive. The suffix alone is enough, so
+// that a damaged file on a server does not hold up the next release.
+Status check_bundle_may_replace(const std::string& path) {
+  struct stat status{};
+  const bool has_data = stat(path.c_str(), &status) == 0 && status.st_size > 0;
+  if (!has_data || path.ends_with(".bundle") || bundle::BundleFile::open(path).ok()) return {};
+  return invalid(path + " exists, and is not a bundle; choose another file");
+}
+
 }  // namespace
 
 Result<int> bundle_key(Call& call) {
@@ -318,6 +329,7 @@ Result<int> bundle_create(Call& call) {
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
 
+  ES_CHECK(check_bundle_may_replace(paths[0]));
   ES_CHECK(check_site_changes(call.console, manifest, !stacks.files.empty()));
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   ES_TRY(manifest.key_list, bundles::read_key_list_for(key_list_file, key));
