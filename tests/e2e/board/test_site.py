@@ -163,7 +163,10 @@ def test_files(lab, laptop):
     assert "the context shop exists" in run(f"{create} -o other").stderr and files() == first
     run("context rm shop")
     assert "shop-cards exists" in run(create).stderr
-    assert run(f"{create} -o other").returncode == 0
+    assert "shop.pub exists" in run(f"{create} -o other").stderr
+    (home / ".config/edgeswarm/shop.pub").unlink()
+    again = run(f"{create} -o other")
+    assert again.returncode == 0 and "new signing key" in made.stderr and "new signing key" not in again.stderr
     # The new context is for another cluster, so its managers have another proof, and the site another key.
     assert {path for path in first if files()[path] != first[path]} == {".config/edgeswarm/contexts.json", ".config/edgeswarm/shop.pub"}
 

@@ -239,16 +239,21 @@ Status add_site_context(const SiteRequest& request, const config::SiteSecret& se
 }
 
 // Each run makes another CA, so the cards of two runs would never form one cluster.
-Status check_site_is_new(const SiteRequest& request) {
+Status check_site_is_new(const SiteRequest& request, const std::string& public_file) {
   ES_TRY(const Contexts contexts, Contexts::load());
   if (contexts.endpoints.contains(request.name))
     return invalid("the context " + request.name +
                    " exists, and new cards could not join its boards; choose another name, or run "
                    "`edgeswarm context rm " +
                    request.name + "` and write all cards again");
-  if (!os::exists(request.directory)) return {};
-  return invalid(request.directory +
-                 " exists; choose another --output, or remove it and write all cards again");
+  if (os::exists(request.directory))
+    return invalid(request.directory +
+                   " exists; choose another --output, or remove it and write all cards again");
+  if (os::exists(public_file))
+    return invalid(public_file +
+                   " exists, and bundles for the site of this name need it; choose another name, "
+                   "or remove it and write all cards again");
+  return {};
 }
 
 // Writes nothing until all input has proved to be valid.
@@ -258,7 +263,8 @@ Status create_site(const Console& console, SiteRequest& request) {
   if (own_directory.empty()) return invalid("cannot store the context, because $HOME is not set");
   if (request.directory.empty()) request.directory = own_directory + "/" + request.name + "-cards";
   if (request.key_file.empty()) request.key_file = own_directory + "/" + request.name + ".key";
-  ES_CHECK(check_site_is_new(request));
+  const std::string public_file = own_directory + "/" + request.name + ".pub";
+  ES_CHECK(check_site_is_new(request, public_file));
   if (!request.settings_file.empty()) {
     ES_TRY(plan.shared_settings, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
   }
@@ -281,11 +287,13 @@ Status create_site(const Console& console, SiteRequest& request) {
   ES_TRY(const CardFiles cards, card_files(console, request, settings));
 
   ES_CHECK(os::make_directories(own_directory, 0700));
-  if (!os::exists(request.key_file)) ES_CHECK(write_signing_key(request.key_file, key));
+  if (!os::exists(request.key_file)) {
+    ES_CHECK(write_signing_key(request.key_file, key));
+    console.err("Created the new signing key " + one_line(request.key_file) + ".\n");
+  }
   if (mkdir(request.directory.c_str(), 0700) != 0)
     return os::os_error("cannot create " + request.directory);
   ES_TRY(const std::string advice, write_site_files(request, cards, contents, key));
-  const std::string public_file = own_directory + "/" + request.name + ".pub";
   ES_CHECK(os::write_file_atomically(public_file, recipient.to_string() + "\n", 0644));
   ES_CHECK(add_site_context(request, secret));
   console.out(advice + "\nSwitch the boards on in any order. The current context is now " +
