@@ -22,8 +22,7 @@ Status check_sequence(const std::string& name, const BundleId& bundle, const Bun
                         "; create it again with the newest --key-list");
   return precondition(subject + " has sequence " + std::to_string(bundle.sequence) + ", but " +
                       owner + " already has sequence " + std::to_string(last.sequence) +
-                      " of bundle \"" + name +
-                      "\"; to go back to older stacks, put them into a new bundle");
+                      " of bundle \"" + name + "\"; create it again with a higher --sequence");
 }
 
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name) {

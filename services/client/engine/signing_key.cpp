@@ -13,6 +13,8 @@ Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
   ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));
   auto key = crypto::PrivateKey::parse(text);
   if (key.ok()) return key;
+  if (path.ends_with(".pub"))
+    return invalid(path + " is not a private key; signing needs the file without .pub");
   return invalid(path +
                  " is not a private key on the curve P-256; `edgeswarm bundle key` makes one");
 }

@@ -120,6 +120,7 @@ def test_older_sequence_refused(lab):
     expect_refused(lab["m1"], release(lab, "1"), "this node already has sequence 2")
     expect_refused(lab["m2"], release(lab, "1"), "the cluster already has sequence 2")
     expect_refused(lab["w1"], create(lab, "twin", "--sequence", "2", "-i", lab.image()), "already has sequence 2")
+    expect_refused(lab["m1"], release(lab, "1"), "with a higher --sequence")
 
 
 def test_invalid_bundle_refused(lab):

@@ -77,6 +77,7 @@ def await_list(board, version):
 def test_the_laptop_refuses_wrong_keys(lab):
     laptop(lab, "bundle", "create", "-k", "stolen", "--key-list", "2.list", "-i", lab.image(), "x", refusal="not on the key list")
     laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", "root.pub", "x", refusal="is the root key")
+    laptop(lab, "bundle", "key-list", "--root-key", "root.pub", "-k", "new.pub", "x", refusal="the file without .pub")
     laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", "new.pub", "root", refusal="is not a key list")
     laptop(lab, "bundle", "create", "-k", "new", "-i", lab.image(), "root", refusal="root exists, and is not a bundle")
     for replaceable in (lab.write("damaged.bundle", "junk"), lab.write("first-empty", ""), "first-empty"):
