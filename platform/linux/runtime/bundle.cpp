@@ -20,6 +20,7 @@
 #include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/secret_mounts.h"
+#include "platform/linux/runtime/task_records.h"
 #include "platform/linux/runtime/user_database.h"
 #include "platform/linux/volumes/volatile_paths.h"
 
@@ -116,6 +117,14 @@ bool is_initial_user_namespace(const std::string& proc) {
 OciRuntime oci_runtime_of(const BundleContext& context, const TaskDirectory& directory) {
   return find_creator(context.oci_runtime, host_file(directory.path() + "/" + kOciRuntimeFile),
                       directory.runtime_state_path());
+}
+
+// `crun exec` ignores oomScoreAdj (findings/crun-exec-oom-score.sh). With the daemon's score, a
+// command that exceeds the memory limit would have the kernel kill the task's main process instead.
+std::string oom_score_option(const TaskDirectory& directory) {
+  const std::string pid = std::to_string(read_container_pid(directory.path()));
+  const auto score = leading_number<int64_t>(host_file("/proc/" + pid + "/oom_score_adj"));
+  return "--oom-score-adj=" + std::to_string(score);
 }
 
 // Completes the command line of a shim.
@@ -245,7 +254,7 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
   const OciRuntime oci_runtime = oci_runtime_of(context, directory);
   return with_oci_runtime(context, oci_runtime.kind,
                           {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
-                           "--probe-pid-file=" + pid_file},
+                           "--probe-pid-file=" + pid_file, oom_score_option(directory)},
                           exec_command(oci_runtime, runtime_state_directory(context.options),
                                        directory.path() + "/probe.json",
                                        directory.path() + "/" + pid_file, directory.name()));
@@ -256,7 +265,7 @@ std::vector<std::string> client_exec_command(const BundleContext& context,
                                              const std::string& exec_path) {
   const OciRuntime oci_runtime = oci_runtime_of(context, directory);
   return with_oci_runtime(
-      context, oci_runtime.kind, {"edgeswarm-exec", "--exec"},
+      context, oci_runtime.kind, {"edgeswarm-exec", "--exec", oom_score_option(directory)},
       exec_command(oci_runtime, runtime_state_directory(context.options),
                    exec_path + "/process.json", exec_path + "/pid", directory.name()));
 }

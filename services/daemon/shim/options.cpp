@@ -50,6 +50,10 @@ bool parse_option(Bytes text, Options& out) {
     out.hidden_mount = value.data;
     return true;
   }
+  if (const Bytes value = after_prefix(text, bytes_of("--oom-score-adj=")); value.data) {
+    out.oom_score_adj = value.data;
+    return true;
+  }
   if (after_prefix(text, bytes_of("--exec")).data) {
     out.is_exec = true;
     return true;

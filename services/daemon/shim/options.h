@@ -46,9 +46,10 @@ struct Options {
   const char* journal_fields = nullptr;  // not null: the output also goes to the journal
   // The container's standard input stays open, without data.
   bool has_input = false;
-  const char* hidden_mount = nullptr;  // unmounted in the runtime's own mount namespace
-  char** words = nullptr;              // the whole command line, for parse_source()
-  char** runtime = nullptr;            // what to run, zero-terminated; argv[0] is an absolute path
+  const char* oom_score_adj = nullptr;  // for the runtime, as text; null: that of the shim
+  const char* hidden_mount = nullptr;   // unmounted in the runtime's own mount namespace
+  char** words = nullptr;               // the whole command line, for parse_source()
+  char** runtime = nullptr;             // what to run, zero-terminated; argv[0] is an absolute path
 };
 
 // Returns false if the command line is invalid.

@@ -22,6 +22,14 @@ bool hide_mount(const char* path) {
          unmount_lazily(path) == 0;
 }
 
+// A failure is no reason to refuse the command, which then has the score of this shim.
+void set_oom_score_adj(Bytes score) {
+  const int file = open_at(AT_FDCWD, "/proc/self/oom_score_adj", O_WRONLY);
+  if (file < 0) return;
+  write(file, score.data, score.size);
+  close(file);
+}
+
 void describe_failure(const Options& options, int wait_status, int errors, Reason& reason) {
   if (wait_status == kCannotHideMount << 8) {
     reason.add("cannot hide ");
@@ -51,6 +59,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
 void exec_runtime(const Options& options, char** envp, int output_end, int error_end) {
   set_signal_mask(0);
   reset_scheduling();
+  if (options.oom_score_adj != nullptr) set_oom_score_adj(bytes_of(options.oom_score_adj));
   duplicate(output_end, 1);
   duplicate(error_end, 2);
   if (options.hidden_mount != nullptr && !hide_mount(options.hidden_mount))

@@ -45,6 +45,15 @@ def test_null_device_of_the_node_keeps_its_owner(board):
     assert os.stat("/dev/null").st_uid != user
 
 
+def test_exec_and_health_check_have_the_oom_score_of_their_task(board):
+    """With the daemon's score, one that takes too much memory would cost the task its main process."""
+    board.es("service", "create", "-d", "--name", "scored", "--oom-score-adj", "321", "--health-interval", "100ms",
+             "--health-cmd", "[ -s /score ] || cat /proc/self/oom_score_adj >/score", *SLEEPER)
+    (task,) = board.wait_running("scored", 1)
+    assert board.es("exec", task["ID"], "cat", "/score", "/proc/self/oom_score_adj").split() == ["321", "321"]
+    board.es("service", "rm", "scored")
+
+
 @pytest.mark.parametrize("separator", "./")
 def test_sysctl_of_the_service_wins(board, separator):
     name = separator.join(("net", "ipv4", "ip_unprivileged_port_start"))
