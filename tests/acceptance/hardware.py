@@ -41,7 +41,6 @@ def memory_limit(cluster, board):
         if "cmdline_file" in board.facts:
             raise Failed("the memory controller is off, even after `doctor --fix`")
         raise NotTested("the kernel has no memory controller")
-    # A task may have as much swap as memory.
     within_mib, beyond_mib = MEMORY_LIMIT_MIB // 4, MEMORY_LIMIT_MIB * 4
     if cluster.in_task(board, "allocate", within_mib) != "0":
         raise Failed(f"a task with a limit of {MEMORY_LIMIT_MIB} MiB cannot use {within_mib} MiB")
