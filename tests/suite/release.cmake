@@ -98,6 +98,7 @@ es_e2e_test(series.power_cuts storage.sound_cards dev -k power_cuts -o faulthand
   ENVIRONMENT ES_POWER_CUTS=50)
 es_e2e_test(series.backups lifecycle.backup_series dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e
   ENVIRONMENT ES_BACKUPS=32)
+es_e2e_test(series.acceptance operate.acceptance_runs dev -o faulthandler_timeout=2100 FIRST TIMEOUT 2400 NEEDS tools.e2e)
 es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
 set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
 es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous
@@ -137,7 +138,7 @@ endforeach()
 es_test(qemu.cross_build ${qemu} build.armv7 build.x86_64 tools.e2e COMMAND ${dev} qemu cross_build)
 
 set(tier release.features)
-foreach(name network tasks package devices usb_disks lost_disk memory time)
+foreach(name network tasks package devices usb_disks lost_disk memory time acceptance)
   es_test(qemu.${name} ${qemu} COMMAND ${dev} qemu ${name})
 endforeach()
 

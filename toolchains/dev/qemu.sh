@@ -20,6 +20,7 @@
 #   slots        U-Boot and the initramfs choose a slot of the card, and fall back (both processors)
 #   models       for each model, the card has the drivers to reach its root, the kernel fits, and the overlays apply; nothing boots
 #   package      the Debian package under systemd: installation, upgrade, removal
+#   acceptance   `./dev acceptance` on one board with Debian, sshd and a watchdog
 #   network      networks of tasks in detail
 #   tasks        images from other nodes, exec, and volumes on NFS
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
@@ -87,6 +88,11 @@ case $test in
     ./dev image >&2
     prepare_guests arm64
     EDGESWARM=$manager
+    ;;
+  acceptance)
+    ./dev setup openssh-client >&2
+    ./dev package --arch arm64 >&2
+    prepare_guests arm64
     ;;
   package)
     ./dev build aarch64 edgeswarm crun >&2
