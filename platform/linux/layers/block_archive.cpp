@@ -5,6 +5,7 @@
 
 #include "core/base/big_endian.h"
 #include "core/base/text.h"
+#include "platform/linux/layers/tar_segmenter.h"
 
 namespace es::layers {
 
@@ -62,7 +63,7 @@ Result<SegmentPlan> plan_segment(BlockSource& source, const Block& block,
   return plan;
 }
 
-Result<std::string> frame_of_plan(BlockSource& source, SegmentPlan plan) {
+Status read_needed_chunks(BlockSource& source, SegmentPlan& plan) {
   Segment& segment = plan.sparse.segment;
   for (const SegmentPlan::Data& data : plan.needed) {
     const auto chunks = std::span(segment.chunks).subspan(data.first_chunk, data.chunk_count);
@@ -75,7 +76,7 @@ Result<std::string> frame_of_plan(BlockSource& source, SegmentPlan plan) {
     for (const Segment::Chunk& chunk : chunks)
       at += content.copy(&segment.bytes[chunk.offset], chunk.size, at);
   }
-  return encode_frame(std::move(segment), plan.omitted, plan.sparse.chunk_list);
+  return {};
 }
 
 }  // namespace
@@ -190,7 +191,9 @@ class BlockArchive::Delta final : public ByteSource {
   Result<std::string> next_record() {
     if (next_segment_ < segments_.size()) {
       ES_TRY(SegmentPlan plan, plan_segment(*archive_.source_, segments_[next_segment_++], base_));
-      ES_TRY(const std::string frame, frame_of_plan(*archive_.source_, std::move(plan)));
+      ES_CHECK(read_needed_chunks(*archive_.source_, plan));
+      const std::string frame =
+          encode_frame(std::move(plan.sparse.segment), plan.omitted, plan.sparse.chunk_list);
       return delta_record(DeltaRecord::kFrame, frame);
     }
     const size_t number = next_record_++;
@@ -215,6 +218,52 @@ class BlockArchive::Delta final : public ByteSource {
 
 std::unique_ptr<ByteSource> BlockArchive::delta(const DeltaBase& base) const {
   return std::make_unique<Delta>(*this, base);
+}
+
+class BlockArchive::LayerTar final : public ByteSource {
+ public:
+  LayerTar(BlockSource& source, std::vector<Block> segments)
+      : source_(source), segments_(std::move(segments)) {}
+
+  Result<std::string_view> next() override {
+    if (rest_.empty() && next_segment_ < segments_.size()) {
+      ES_TRY(SegmentPlan plan, plan_segment(source_, segments_[next_segment_++], DeltaBase()));
+      ES_CHECK(read_needed_chunks(source_, plan));
+      bytes_ = std::move(plan.sparse.segment.bytes);
+      rest_ = bytes_;
+    }
+    const std::string_view part = rest_.substr(0, kMaxChunkBytes);
+    rest_.remove_prefix(part.size());
+    return part;
+  }
+
+ private:
+  BlockSource& source_;
+  const std::vector<Block> segments_;
+  size_t next_segment_ = 0;
+  std::string bytes_;
+  std::string_view rest_;  // of `bytes_`
+};
+
+// Only the tar archive shows whether a node can read the files of a layer back.
+Result<std::vector<LayerSummary>> BlockArchive::summarize() const {
+  ES_CHECK(fetch(DeltaBase()));
+  std::vector<LayerSummary> summaries;
+  for (const Record& record : records_) {
+    if (record.type != DeltaRecord::kLayer) continue;
+    ES_TRY(std::vector<Block> segments, segments_of(record));
+    LayerTar tar(*source_, std::move(segments));
+    TarSegmenter segmenter(tar);
+    std::string chunks;
+    for (bool is_last = false; !is_last;) {
+      ES_TRY(const Segment segment, segmenter.next_segment());
+      chunks += chunk_list(segment);
+      is_last = segment.is_last;
+    }
+    if (segmenter.replaces_file()) chunks.clear();
+    summaries.push_back({{}, record.diff_id, std::move(chunks)});
+  }
+  return summaries;
 }
 
 }  // namespace es::layers

@@ -27,11 +27,15 @@ class BlockArchive {
   // digests, and with no more chunks than an index holds.
   Result<std::vector<LayerSummary>> fetch(const DeltaBase& base) const;
   // Returns the delta archive for that node. This object and `base` must outlive it. Pre: fetch()
-  // has succeeded with the same base.
+  // has succeeded with this base, or with a part of it.
   std::unique_ptr<ByteSource> delta(const DeltaBase& base) const;
+  // Fetches and reads all layers. Returns them as summarize_layers() does, but without their blobs'
+  // digests.
+  Result<std::vector<LayerSummary>> summarize() const;
 
  private:
   class Delta;
+  class LayerTar;
   struct Record {
     DeltaRecord type = DeltaRecord::kDocument;
     std::string content;  // as in a delta archive

@@ -74,18 +74,45 @@ Result<bool> copy_from_cluster(EngineClient& engine, const layers::BlockArchive&
 }
 
 // The daemon keeps nothing of a request that ends with an error.
-Result<std::string> load_delta(EngineClient& engine, const layers::BlockArchive& archive,
-                               const LayersQuery& parameters) {
-  ES_TRY(const layers::DeltaBase base, base_of_node(engine, parameters));
-  ES_CHECK(archive.fetch(base));
-  const auto delta = archive.delta(base);
+Result<std::string> upload_delta(EngineClient& engine, layers::ByteSource& delta) {
   http::ClientRequest request = load_request(true);
-  request.upload = [&delta] { return delta->next(); };
+  request.upload = [&delta] { return delta.next(); };
   ES_TRY(http::Response response, engine.request(std::move(request)));
   return std::move(response.body);
 }
 
+Result<std::string> load_delta(EngineClient& engine, const layers::BlockArchive& archive,
+                               const LayersQuery& parameters) {
+  ES_TRY(const layers::DeltaBase base, base_of_node(engine, parameters));
+  ES_CHECK(archive.fetch(base));
+  return upload_delta(engine, *archive.delta(base));
+}
+
+Result<std::string> load_delta_part(EngineClient& engine, const bundle::BundleFile& file,
+                                    const bundle::Part& part) {
+  ES_TRY(const auto delta, file.read(part));
+  auto loaded = upload_delta(engine, *delta);
+  if (loaded.ok() || loaded.error().code != Errc::kNotFound) return loaded;
+  return precondition(loaded.error().message + "; apply a bundle made without --base");
+}
+
 }  // namespace
+
+Status check_base_layers(EngineClient& engine, const bundle::BundleFile& file,
+                         const std::vector<const bundle::Part*>& parts) {
+  const bundle::Manifest& manifest = file.header().manifest;
+  if (!manifest.is_delta()) return {};
+  ES_TRY(const layers::DeltaBase stored, base_of_node(engine, {}));
+  for (const bundle::Part* part : parts) {
+    for (const std::string& diff_id : part->base_layers) {
+      if (stored.has_layer(diff_id)) continue;
+      return precondition(file.path() +
+                          " is a delta bundle, and this node lacks images of its base, " +
+                          manifest.base + "; apply that first, or a bundle made without --base");
+    }
+  }
+  return {};
+}
 
 Status fetch_images(EngineClient& engine, const bundle::BundleFile& file,
                     const std::vector<const bundle::Part*>& parts) {
@@ -108,6 +135,7 @@ Status fetch_images(EngineClient& engine, const bundle::BundleFile& file,
 
 Result<std::string> load_image_part(EngineClient& engine, const bundle::BundleFile& file,
                                     const bundle::Part& part) {
+  if (part.is_delta()) return load_delta_part(engine, file, part);
   ES_TRY(const layers::BlockArchive archive, open_images(file, part));
   ES_TRY(const bool is_incomplete, lacks_layers(engine, archive));
   const bool uses_chunks = file.is_remote() && is_incomplete;

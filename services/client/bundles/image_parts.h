@@ -11,6 +11,11 @@
 
 namespace es::client::bundles {
 
+// Checks that the node has the layers that the delta archives among `parts` omit. Errors:
+// kPrecondition.
+Status check_base_layers(EngineClient& engine, const bundle::BundleFile& file,
+                         const std::vector<const bundle::Part*>& parts);
+
 // Fetches what load_image_part() will need if it gets `parts` in this order. A manager first copies
 // related images from other nodes. Does nothing unless the bundle is on a server.
 Status fetch_images(EngineClient& engine, const bundle::BundleFile& file,

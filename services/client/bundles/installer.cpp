@@ -197,6 +197,7 @@ class Installer {
   Status apply_here(const Result<Json>& info, bool upgrades_here);
   Result<std::vector<const Part*>> stacks_to_deploy() const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
+  Status check_base(const Json& info) const;
   Status set_alerts();
   Status load_images(const Part& part);
   std::vector<const Part*> images_to_load(const std::vector<const Part*>& archives,
@@ -325,6 +326,17 @@ Result<std::vector<const Part*>> Installer::matching_parts(PartKind kind) const 
   return parts;
 }
 
+// Refuses a delta bundle before its settings or its program change anything. One that the node has
+// applied may have outlived its base.
+Status Installer::check_base(const Json& info) const {
+  if (!manifest_.is_delta()) return {};
+  ES_TRY(const bool is_new, is_new_for_node(text_at(info, "/DockerRootDir")));
+  if (!is_new) return {};
+  ES_TRY(auto images, matching_parts(PartKind::kImages));
+  if (flag_at(info, "/Swarm/ControlAvailable")) images = images_to_load(images, true);
+  return check_base_layers(engine_, bundle_, images);
+}
+
 // They come before the stacks, so that they can tell of a release that fails.
 Status Installer::set_alerts() {
   if (!manifest_.has(PartKind::kAlerts)) return {};
@@ -414,6 +426,7 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) {
     const std::vector<const Part*> images = images_to_load(archives, is_manager);
+    ES_CHECK(check_base_layers(engine_, bundle_, images));
     ES_CHECK(fetch_images(engine_, bundle_, images));
     ES_CHECK(options_.after_fetch());
     // A bundle that the cluster would refuse loads no image, and creates no network or config.
@@ -489,6 +502,7 @@ Status Installer::apply_here(const Result<Json>& info, bool upgrades_here) {
 Status Installer::run() {
   ES_CHECK(check_own_site(engine_, options_.site_name, manifest_, bundle_.path()));
   const Result<Json> info = engine_.get("/info");
+  if (info.ok()) ES_CHECK(check_base(*info));
   if (!info.ok() || !flag_at(*info, "/Swarm/ControlAvailable") || options_.is_local) {
     if (manifest_.has_settings())
       console_.err("WARNING: for its URLs, window and nodes, apply the bundle on a manager\n");

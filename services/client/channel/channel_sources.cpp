@@ -42,6 +42,10 @@ Result<bundle::Header> ChannelSources::accepted_header(const BundleSource& sourc
   const bundle::Manifest& manifest = header.manifest;
   if (manifest.name != name_) return bundles::other_series(source.title(), manifest, name_);
   ES_CHECK(bundles::check_own_site(engine_, options_.settings.site_name, manifest, source.title()));
+  if (manifest.is_delta())
+    return invalid(source.title() +
+                   " is a delta bundle, which a channel does not take; create it without --base, "
+                   "or give the file to `edgeswarm bundle apply`");
   ES_CHECK(upgrade::check_sequence(header, row_.last, source.title(), "the cluster"));
   if (upgrade::bundle_id(header) == row_.last && !options_.install.reapply) return header;
   ES_TRY(const BundleId own, upgrade::read_series_record(node_.data_dir, name_));

@@ -33,6 +33,8 @@ Result<KeyList> accepted_key_list(std::string_view text, const std::string& sign
 
 }  // namespace
 
+bool Manifest::is_delta() const { return std::ranges::any_of(parts, &Part::is_delta); }
+
 bool Manifest::has(PartKind kind) const { return std::ranges::count(parts, kind, &Part::kind) > 0; }
 
 std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }

@@ -42,7 +42,10 @@ struct Part {
   std::string root = {};            // of images: the reference to their root block, in base 64
   // Not empty if the part is shared: the directory of its own file, relative to the bundle's.
   std::string directory = {};
+  // Not empty if the part is a delta archive: the diff IDs of the layers that a node must have.
+  std::vector<std::string> base_layers = {};
 
+  bool is_delta() const { return !base_layers.empty(); }
   bool is_shared() const { return !directory.empty(); }
   uint64_t bytes_in_bundle() const { return is_shared() ? 0 : size_bytes; }
 
@@ -55,8 +58,9 @@ struct Part {
       field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
       field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
       field(5, "Platforms", &Part::platforms), field(6, "CommitTime", &Part::commit_time),
-      field(8, "Version", &Part::version), field(9, "CardLayout", &Part::card_layout),
-      field(10, "Root", &Part::root), field(11, "Directory", &Part::directory));
+      field(7, "BaseLayers", &Part::base_layers), field(8, "Version", &Part::version),
+      field(9, "CardLayout", &Part::card_layout), field(10, "Root", &Part::root),
+      field(11, "Directory", &Part::directory));
   bool operator==(const Part&) const = default;
 };
 
@@ -78,18 +82,21 @@ struct Manifest {
   std::vector<std::string> urls = {};
   std::string window = {};
   std::vector<NodeId> removed_nodes = {};  // each only if it is down
+  std::string base = {};                   // the title() of the base of a delta bundle
 
+  bool is_delta() const;
   bool has(PartKind kind) const;
   bool has_settings() const { return !urls.empty() || !window.empty() || !removed_nodes.empty(); }
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
-  static constexpr auto kFields = field_list(
-      field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-      field(3, "Parts", &Manifest::parts), field(5, "MinVersion", &Manifest::min_version),
-      field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key),
-      field(13, "Prune", &Manifest::prunes), field(14, "URLs", &Manifest::urls),
-      field(15, "Window", &Manifest::window), field(16, "RemoveNodes", &Manifest::removed_nodes));
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
+                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
+                 field(5, "MinVersion", &Manifest::min_version), field(8, "Site", &Manifest::site),
+                 field(9, "SiteKey", &Manifest::site_key), field(13, "Prune", &Manifest::prunes),
+                 field(14, "URLs", &Manifest::urls), field(15, "Window", &Manifest::window),
+                 field(16, "RemoveNodes", &Manifest::removed_nodes));
 };
 
 struct Header {

@@ -248,12 +248,14 @@ def test_refused(lab, channel):
     expect(channel.tick(), 0, "Applied bundle")
     lab["m1"].on_board("bundle", "key", other_key := f"{lab.directory}/other.key")
     good = channel.create(web=service("2"))
+    image = channel.new_image()
+    delta = channel.create("-i", image, "--base", lab.write("base.bundle", channel.create("-i", image)))
     first, manifest, _, rest = good.split(b"\n", 3)
     lab.www.requests()
     for content, reason in ((b"<html>", "is not a bundle"), (b"\n".join([first, manifest, b"", rest]), "signature does not match"),
                             (b"", "is not a bundle"), (channel.create(key=other_key, web=service("2")), "does not trust"),
                             (older, "already has sequence 2"), (channel.create(name="other", web=service("2")), 'the name "other"'),
-                            (good[:-9], "is incomplete"), (good[:-1] + b"x", "is damaged")):
+                            (delta, "create it without --base"), (good[:-9], "is incomplete"), (good[:-1] + b"x", "is damaged")):
         channel.publish(content)
         expect(channel.tick(), 1, reason)
         assert channel.tick() == (0, "")

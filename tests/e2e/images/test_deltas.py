@@ -1,4 +1,4 @@
-"""`edgeswarm image load` through a forwarded socket carries only what has changed."""
+"""`edgeswarm image load` through a forwarded socket, and delta bundles, carry only what has changed."""
 import glob
 import json
 import os
@@ -118,3 +118,50 @@ def test_damaged_base(lab):
     with open(file, "r+b") as damaged:
         damaged.write(b"damage")
     assert load_forwarded(board, release(lab, "worn", 2)) >= 1
+
+
+def test_delta_bundle(lab):
+    """A board without the base refuses it; a delta cannot be a base."""
+    def bundle(*args):
+        return subprocess.run([lab.binary, "bundle", *args], capture_output=True, text=True, check=False)
+
+    def create(version, *flags):
+        path = os.path.join(lab.directory, f"{version}.bundle")
+        return path, bundle("create", "-k", key, "--sequence", str(version), "-i", release(lab, "field", version),
+                            *flags, path)
+
+    def apply(path):
+        return lab["m1"].on_board("bundle", "apply", "--config", config, path)
+
+    key = os.path.join(lab.directory, "field.key")
+    config = lab.write("edgeswarm.conf", bundle("key", key).stdout)
+    base, _ = create(1)
+    delta, created = create(2, "--base", base, "--window", "any")
+    assert created.returncode == 0, created.stderr
+    assert os.path.getsize(delta) < 0.05 * os.path.getsize(base)
+    assert "cannot be a base" in create(3, "--base", delta)[1].stderr
+    assert "need no --base" in create(3, "--base", base, "--shared", lab.directory)[1].stderr
+    assert "default (sequence 1)" in bundle("inspect", delta).stdout
+
+    images = lab["m1"].get("/images/json")
+    refused = apply(delta)
+    assert refused.returncode == 1 and "its base, default (sequence 1)" in refused.stderr, refused.stderr
+    assert "field" not in str([one for one in lab["m1"].get("/images/json") if one not in images])
+    assert not os.path.exists(f"{lab['m1'].data_dir}/bundles")
+    assert not lab["m1"].get("/edgeswarm/v1/channels")
+    assert apply(base).returncode == 0
+    assert "Loaded image: field:2" in apply(delta).stdout
+    assert "is already applied" in apply(delta).stdout
+
+
+def test_base_that_replaces_a_file(lab):
+    """A node does not have the first of two files with one path, so a delta bundle must bring its content."""
+    board, content = lab["m2"], random.Random(0).randbytes(100_000)
+    key, base, delta = (os.path.join(lab.directory, f"twice.{suffix}") for suffix in ("key", "base", "delta"))
+    config = lab.write("twice.conf", board.on_board("bundle", "key", key).stdout)
+    for sequence, files, args in (("1", [member("a", data=content), member("a", data=b"new")], [base]),
+                                  ("2", [member("b", data=content)], ["--base", base, delta])):
+        archive = lab.write("twice.tar", archive_of_layers([gzip_layer(tar_of(files))], f"twice:{sequence}"))
+        created = board.on_board("bundle", "create", "-k", key, "--name", "twice", "--sequence", sequence, "-i", archive, *args)
+        applied = board.on_board("bundle", "apply", "--config", config, args[-1])
+        assert applied.returncode == 0, created.stderr + applied.stderr

@@ -8,6 +8,7 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/client/bundles/bundle_settings.h"
 #include "services/client/bundles/channel_state.h"
+#include "services/client/bundles/delta.h"
 #include "services/client/bundles/image_packing.h"
 #include "services/client/bundles/installer.h"
 #include "services/client/bundles/key_files.h"
@@ -187,12 +188,14 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
   for (const bundle::Part& part : header.manifest.parts) {
     if (part.is_shared()) shared += bundle::shared_path(part).value_or("") + "\n";
   }
+  const std::string base = one_line(header.manifest.base);
   const std::string least = one_line(header.manifest.min_version);
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
   return pretty_line(
              0, "Name",
              header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
              kColumn) +
+         (base.empty() ? "" : pretty_line(0, "Base", base, kColumn)) +
          site_line(header.manifest, kColumn) + site_change_lines(header.manifest, kColumn) +
          (least.empty() ? "" : pretty_line(0, "Needs", "edgeswarm " + least, kColumn)) +
          pretty_line(0, "Digest", header.digest, kColumn) +
@@ -295,7 +298,7 @@ Result<int> bundle_create(Call& call) {
   bundle::Manifest manifest{
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
   std::string key_file, key_list_file;
-  std::string shared_directory;
+  std::string base_file, shared_directory;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
   bundles::StackOptions stacks;
@@ -317,6 +320,7 @@ Result<int> bundle_create(Call& call) {
   site.declare(syntax, stacks);
   declare_site_changes(syntax, manifest);
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+  syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.text(shared_directory, "shared", "DIR",
               "Put the images into this directory, for many bundles; publish it with them");
   declare_series(syntax, manifest);
@@ -328,6 +332,10 @@ Result<int> bundle_create(Call& call) {
       !site.alerts && !manifest.has_settings())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
+  if (!base_file.empty() && archives.empty() && stacks.files.empty())
+    return syntax.usage_error("--base applies only to images; use --images, or leave it out");
+  if (!base_file.empty() && !shared_directory.empty())
+    return syntax.usage_error("--shared is for channels, which need no --base; leave one out");
 
   ES_CHECK(check_bundle_may_replace(paths[0]));
   ES_CHECK(check_site_changes(call.console, manifest, !stacks.files.empty()));
@@ -346,6 +354,7 @@ Result<int> bundle_create(Call& call) {
   }
   ES_CHECK(bundles::check_images_of_stacks(call.console, contents));
   ES_CHECK(bundles::set_least_version(manifest, contents));
+  if (!base_file.empty()) ES_CHECK(bundles::make_deltas(base_file, manifest, contents));
   site.warn_if_unsealed(call.console, stacks);
   if (site.alerts) contents.push_back(bundles::pack_alerts(*site.alerts));
   ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
