@@ -19,6 +19,7 @@ es_test(check.format USES background COMMAND ${dev} format --check)
 es_test(check.headers USES background COMMAND ${python} tests/check/headers.py ${CMAKE_BINARY_DIR})
 es_test(check.changed_files USES background COMMAND ${python} tests/check/changed_files.py ${CMAKE_BINARY_DIR})
 es_test(check.unreached USES background NEEDS build.dev COMMAND ${python} tests/check/unreached.py ${CMAKE_BINARY_DIR})
+es_test(check.stability USES background NEEDS build.dev COMMAND ${python} tests/check/stability.py ${CMAKE_BINARY_DIR}/edgeswarm)
 es_test(check.scripts USES background COMMAND ${pytest} tests/check)
 
 # The files that find most in the least time, and pass on a busy machine.
