@@ -56,7 +56,12 @@ set(options_of_cluster.chaos NEEDS build.simulator)
 set(options_of_storage.write_cost ALONE)
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*/test_*.py)
 list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
-list(REMOVE_ITEM files ${quick_e2e} operate.acceptance_runs) # the latter is in the release tier
+list(REMOVE_ITEM files ${quick_e2e} storage.frozen_site operate.acceptance_runs) # the last is in the release tier
 foreach(file ${files})
   es_e2e_test(e2e.${file} ${file} dev NEEDS tools.e2e ${options_of_${file}})
+endforeach()
+file(GLOB releases CONFIGURE_DEPENDS data/site-*.tar.xz)
+list(TRANSFORM releases REPLACE ".*/site-(.*)\\.tar\\.xz" "\\1")
+foreach(release ${releases})
+  es_e2e_test(e2e.storage.frozen_site.${release} storage.frozen_site dev ENVIRONMENT ES_FROZEN_SITE=${release})
 endforeach()

@@ -1,19 +1,10 @@
-"""Data of version 0.1.0 keeps working, and older data is refused (tests/data/make_data_directory.py)."""
+"""Data of versions that were never released is refused (tests/data/README.md)."""
 import os
 import pathlib
 import subprocess
 
-import pytest
-
-from lib.backups import restore
 from lib.board import Board
 from lib.lab import ROOT
-from lib.upgrades import upgrade_state
-from lib.waiting import wait_for
-
-OLDEST_FEATURE_LEVEL = 11
-
-pytestmark = pytest.mark.skipif(os.uname().machine != "x86_64", reason="the image in the data is for x86-64")
 
 
 def board_with_data(lab, name, number, level):
@@ -21,43 +12,6 @@ def board_with_data(lab, name, number, level):
     os.mkdir(board.data_dir)
     subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{level}.tar.xz", "-C", board.data_dir], check=True)
     return board
-
-
-def expect_services(board, starts):
-    """The page has a line from each start of the task, with the contents of its image, its secret and its config."""
-    board.wait_running("db", 1)
-    board.wait_running("worker", 2)
-    wait_for("the page", lambda: board.lab.lan.machine.run(
-        "busybox", "wget", "-qY", "off", "-O-", f"http://{board.ip}:8080/starts", check=False).stdout == starts * "image secret config\n")
-
-
-@pytest.mark.story
-def test_on_trial(lab):
-    """During its trial, a program keeps the feature level of the one before it."""
-    board = board_with_data(lab, "m1", 1, "level-11")
-    board.environment = {"EDGESWARM_TRIAL": str(OLDEST_FEATURE_LEVEL)}
-    board.power_on()
-    expect_services(board, 2)
-    assert upgrade_state(board)["FeatureLevel"] == OLDEST_FEATURE_LEVEL
-
-
-@pytest.mark.story
-def test_services_and_volumes(lab):
-    board = lab["m1"]
-    board.power_off()
-    board.environment = {}
-    board.power_on()
-    expect_services(board, 3)
-    assert board.get("/volumes/unused")["Labels"] == {"kept": "yes"}
-    board.es("service", "scale", "worker=3")
-    board.power_off()
-
-
-def test_backup(lab):
-    board = lab.board("new")
-    restore(board, f"{ROOT}/tests/data/level-11.backup", wait_s=0)
-    expect_services(board, 2)
-    board.power_off()
 
 
 def test_unsupported_data(lab):
