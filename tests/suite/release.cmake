@@ -101,8 +101,10 @@ es_e2e_test(series.backups lifecycle.backup_series dev -o faulthandler_timeout=4
 es_e2e_test(series.acceptance operate.acceptance_runs dev -o faulthandler_timeout=2100 FIRST TIMEOUT 2400 NEEDS tools.e2e)
 es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
 set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
-es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous
-            ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/edgeswarm)
+foreach(release first previous)
+  es_e2e_test(products.upgrade_from_${release} board.upgrade dev -k under_traffic NEEDS build.previous
+              ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/${release}/edgeswarm)
+endforeach()
 if(CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
   foreach(file laptop published_release)
     es_e2e_test(products.${file} operate.${file} dev NEEDS build.client-linux-amd64 tools.e2e

@@ -1,6 +1,6 @@
 """`edgeswarm upgrade` brings a new program to all boards, and a bad one undoes itself.
 
-ES_PREVIOUS may name the binary of the previous release. The cluster then begins with it, and the first test upgrades
+ES_PREVIOUS may name the binary of an earlier release. The cluster then begins with it, and the first test upgrades
 it to the binary under test.
 """
 import os
