@@ -138,9 +138,20 @@ def test_table(lab, tmp_path):
 
 
 def test_without_a_quorum(lab):
+    """After a restart, the manager cannot know that its very last change was committed. Here, that is a label."""
     before = printed(lab)
+    lab["m1"].es("node", "update", "--label-add", "a=b", "w1")
     lab["m2"].power_off()
+    expect_last_known_report(lab, before)
+    lab["m1"].power_off()
+    lab["m1"].power_on()
+    expect_last_known_report(lab, before)
+    assert all("w1" in lab["m1"].call(*words).stdout for words in (["status"], ["node", "ls"]))
+
+
+def expect_last_known_report(lab, before):
     wait_problem(lab["m1"], "no-quorum")
     report = tick(lab)
     assert "no-quorum" in [one["Kind"] for one in report["Problems"]]
     assert all(report[member] == before[member] for member in ("Site", "SiteKey", "ClusterID", "Channels"))
+    assert {node["ID"] for node in report["Nodes"]} == {node["ID"] for node in before["Nodes"]}
