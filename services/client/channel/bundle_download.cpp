@@ -187,24 +187,35 @@ Result<bool> BundleDownload::receive_rest(const bundle::Part& part, uint64_t beg
   return false;
 }
 
-// Keeps all parts, because the next request would bring the whole file again.
-Status BundleDownload::receive_whole_file(const bundle::Part& wanted, Body& body) {
-  if (wanted.is_shared()) {
-    const std::string length = body.response().header("Content-Length");
-    const bool is_damaged =
-        (!length.empty() && length != std::to_string(wanted.size_bytes)) ||
-        remote_.cache_.damaged_shared_file == shared_file_version(wanted, body.response());
-    ES_TRY(const bool matches, is_damaged ? false : receive_rest(wanted, 0, body));
-    return matches ? Status() : mismatch(wanted, body);
-  }
+// Keeps all parts, because the next request would bring the whole file again. Returns false at the
+// first part that has the wrong digest.
+Result<bool> BundleDownload::receive_whole_file(const bundle::Part& wanted, Body& body) {
+  if (wanted.is_shared()) return receive_rest(wanted, 0, body);
   ES_TRY(const std::string header, body.take(0, header_.size()));
   if (header != header_)
     return remote_.server_error(unavailable("it has just been replaced; try again"));
   for (const bundle::Part& part : parts_) {
     ES_TRY(const bool matches, part.is_shared() ? true : receive_rest(part, 0, body));
-    if (!matches) return mismatch(part, body);
+    if (!matches) return false;
   }
-  return {};
+  return true;
+}
+
+// A second download costs less than a site that refuses a good bundle for one fault on the way.
+Status BundleDownload::try_whole_file(const bundle::Part& wanted, uint64_t offset, Body& body) {
+  if (wanted.is_shared()) {
+    const std::string length = body.response().header("Content-Length");
+    if ((!length.empty() && length != std::to_string(wanted.size_bytes)) ||
+        remote_.cache_.damaged_shared_file == shared_file_version(wanted, body.response()))
+      return mismatch(wanted, body);
+  }
+  ES_TRY(bool matches, receive_whole_file(wanted, body));
+  if (matches) return {};
+  body.close();
+  ES_TRY(body, request(wanted, offset, 0, wanted.size_bytes));
+  ES_TRY(matches,
+         body.is_whole_file() ? receive_whole_file(wanted, body) : receive_rest(wanted, 0, body));
+  return matches ? Status() : mismatch(wanted, body);
 }
 
 // Wrong bytes may come from a power cut, a fault on the way, or a file that has been repaired since.
@@ -219,7 +230,7 @@ Status BundleDownload::try_part(const bundle::Part& part, uint64_t offset) {
   }
   for (bool is_second = false;; is_second = true, begin = 0) {
     ES_TRY(Body body, request(part, offset, begin, part.size_bytes));
-    if (body.is_whole_file()) return receive_whole_file(part, body);
+    if (body.is_whole_file()) return try_whole_file(part, offset, body);
     ES_TRY(const bool matches, receive_rest(part, begin, body));
     body.finish();
     if (matches) return {};
@@ -234,7 +245,7 @@ Status BundleDownload::try_blocks(const bundle::Part& part, uint64_t offset,
   for (const std::span<const layers::Block> run : layers::coalesce(rest)) {
     uint64_t at = run.front().offset;
     ES_TRY(Body body, request(part, offset, at, run.back().end()));
-    if (body.is_whole_file()) return receive_whole_file(part, body);
+    if (body.is_whole_file()) return try_whole_file(part, offset, body);
     for (const layers::Block& block : run) {
       ES_TRY(std::string bytes, body.take(block.offset - at, block.size_bytes));
       if (!block.matches(bytes)) {

@@ -36,7 +36,8 @@ class BundleDownload final : public bundle::PartFetcher {
   Result<Body> request(const bundle::Part& part, uint64_t offset, uint64_t begin, uint64_t end);
   Error mismatch(const bundle::Part& part, const Body& body);
   Result<bool> receive_rest(const bundle::Part& part, uint64_t begin, Body& body);
-  Status receive_whole_file(const bundle::Part& wanted, Body& body);
+  Result<bool> receive_whole_file(const bundle::Part& wanted, Body& body);
+  Status try_whole_file(const bundle::Part& wanted, uint64_t offset, Body& body);
   Status try_part(const bundle::Part& part, uint64_t offset);
   Status try_blocks(const bundle::Part& part, uint64_t offset,
                     std::span<const layers::Block>& rest);

@@ -139,8 +139,10 @@ Result<bool> RemoteBundle::check_start(size_t size_bytes) {
   const std::string modified = response->header("Last-Modified");
   if (*lines != cache_.header || etag != cache_.etag || modified != cache_.modified)
     cache_.is_damaged = false;
+  // An invalid header may have been changed on its way, so the next check must fetch it once more.
+  const bool is_confirmed = *lines == cache_.header || bundle::parse_header(*lines).ok();
   cache_.header = *lines;
-  cache_.etag = etag;
+  cache_.etag = is_confirmed ? etag : "";
   cache_.modified = modified;
   cache_.size_bytes = parse_count(size).value_or(0);
   return true;

@@ -1,14 +1,19 @@
 """A site fetches only what its cluster lacks (docs/guide/downloads.md)."""
+import contextlib
+import http.server
 import json
 import os
 import pathlib
 import random
 import shutil
+import socketserver
 import subprocess
+import threading
 
 import pytest
 
 from lib.archives import archive_of_layers, busybox_layer
+from lib.lan import SWITCH_ADDRESS
 from lib.programs import SLEEPER
 from lib.releases import release_layer
 from lib.waiting import wait_for
@@ -185,6 +190,30 @@ def test_server_without_ranges(lab):
     """One request is for the header, and one for all parts."""
     publish(lab, *image(lab, "whole", 1), *image(lab, "more", 1))
     assert len(tick(lab, base=f"{lab.www.nginx}/whole")) == 2
+
+
+class WholeFiles(http.server.BaseHTTPRequestHandler):
+    """Each response is the next of the server's `bodies`, and all have the same ETag."""
+
+    def do_GET(self):
+        status, body = (304, b"") if self.headers["If-None-Match"] else (200, self.server.bodies.pop(0))
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(b'HTTP/1.0 %d X\r\nETag: "1"\r\nContent-Length: %d\r\n\r\n%s' % (status, len(body), body))
+
+
+def test_wrong_bytes_without_ranges(lab):
+    """One wrong header and one wrong part do no harm. A file that is really damaged costs two downloads."""
+    path = publish(lab, *image(lab, "unlucky", 1))
+    good = path.read_bytes()
+    flip(path, 1_000_000)
+    assert sum(size > 1_000_000 for size in tick(lab, text="is damaged", base=f"{lab.www.nginx}/whole")) <= 3  # one is for the header
+    assert tick(lab, text="", base=f"{lab.www.nginx}/whole") == [0]
+    with lab.lan.machine.in_network(lambda: socketserver.ThreadingTCPServer((SWITCH_ADDRESS, 80), WholeFiles)) as server:
+        server.bodies = [good.replace(b"Sequence", b"sequence", 1), good, path.read_bytes(), good]
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        tick(lab, text="signature does not match", base=f"http://{SWITCH_ADDRESS}")
+        tick(lab, base=f"http://{SWITCH_ADDRESS}")
+        server.shutdown()
 
 
 def test_long_header(lab):
