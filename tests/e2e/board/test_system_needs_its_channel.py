@@ -23,4 +23,5 @@ def test_trial(lab):
     systems.reboot_until("the end of the roll-out", lambda: upgrade_state(board)["State"] != "running", 120)
     assert "could not reach the server of its bundles" in upgrade_state(board)["Error"] and board.boots[-1] == good
     wait_for("the leader's decision", lambda: "the upgrade will begin again" in board.log_tail(200))
+    assert "tries again by itself" in upgrade_state(board)["Error"]
     assert systems.upgrade(board, bundle).returncode == 0  # the old system does not reach it either

@@ -102,6 +102,8 @@ def test_outage_is_no_verdict(lab):
     with lab["m1"].frozen():
         wait_for("the end of its trial", lambda: "had no leader" in lab["w1"].log_tail(100, since), 60)
     await_outcome(lab, "waiting")
+    causes = {kind: one["Cause"] for (kind, _), one in problems(lab["m1"]).items()}
+    assert "the timer tries again" in causes["bundle-waiting"] and "upgrade-stopped" not in causes
     os.unlink(f"{lab.www.root}/a.bundle")
     tick(lab, 0, "one at a time")
     await_outcome(lab, "upgraded")

@@ -120,11 +120,13 @@ constexpr std::array kUpgradeRoutes{
 schema::UpgradeOverview upgrade_overview(const Backends& call) {
   const auto cluster = call.cluster.tables()->cluster();
   const Upgrade upgrade = cluster ? cluster->upgrade : Upgrade();
+  const bool is_retried =
+      cluster && orchestrator::upgrade_retry_backoff(state::Draft(*call.cluster.tables()));
   return {std::to_string(upgrade.order.id),
           upgrade.name,
           upgrade.order.is_rollback,
           upgrade.state,
-          upgrade.error,
+          upgrade.error + (is_retried ? "; the cluster tries again by itself" : ""),
           upgrade_activity(call, upgrade),
           cluster ? cluster->feature_level : 0,
           {},
