@@ -77,6 +77,16 @@ def test_flags_change_a_role(laptop):
         assert result in laptop.sh(f"edgeswarm node add {flag} pi@pi-4")
 
 
+def test_board_gets_the_root_key_of_the_cluster(lab, laptop):
+    line = laptop.sh("edgeswarm bundle key root && edgeswarm bundle key new && "
+                     "edgeswarm bundle key-list --root-key root -k new.pub keys.list | tail -1").splitlines()[-1]
+    lab["pi-1"].sh(f"echo '{line}' >>/etc/edgeswarm.conf")
+    text = laptop.sh("cat keys.list")
+    assert lab["pi-1"].request("POST", "/edgeswarm/v1/key-list", {"Text": text})[0] < 300
+    assert ["key list" in laptop.sh("edgeswarm node add pi@pi-4") for _ in range(2)] == [True, False]
+    wait_for("the list", lambda: lab["pi-4"].sh("cat /var/lib/edgeswarm/bundles/keys.list || true") == text, 30)
+
+
 def test_context_accepts_a_promoted_spare(lab, laptop):
     """The laptop has not seen the promotion, and asks no other manager."""
     lab["pi-1"].es("node", "demote", "pi-3")

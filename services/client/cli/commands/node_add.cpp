@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/base/version_order.h"
+#include "core/model/key_list.h"
 #include "core/model/manager_policy.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"
@@ -20,6 +21,7 @@
 #include "services/client/engine/published_release.h"
 #include "services/client/engine/signing_key.h"
 #include "services/client/progress/wait.h"
+#include "services/shared/bundle/key_list.h"
 #include "services/shared/json/write.h"
 #include "services/shared/schema/join.h"
 #include "services/shared/version/version.h"
@@ -55,6 +57,7 @@ class NodeAddition {
   Status check_logins(const std::vector<std::string>& endpoints) const;
   Status find_local_cluster(const Contexts& contexts);
   Result<Membership> check_membership(const Json& info) const;
+  Result<std::string> key_setting(const std::string& manager) const;
   // These three return what the board is afterwards.
   Result<Membership> create_cluster() const;
   Result<Membership> join_cluster() const;
@@ -136,6 +139,25 @@ Result<NodeAddition::Membership> NodeAddition::check_membership(const Json& info
   }
   return conflict(url_.host + " is in another cluster; run `edgeswarm -H " + board_ +
                   " leave` first");
+}
+
+// In a cluster with a key list, the key of this laptop may be revoked, now or later, so the board
+// trusts the list's root key instead. `manager` is an endpoint, or empty for a new cluster.
+Result<std::string> NodeAddition::key_setting(const std::string& manager) const {
+  EngineClient engine(manager);
+  engine.set_accepts_stale(
+      true);  // A second laptop needs its context most when the quorum is lost.
+  const auto stored = manager.empty()
+                          ? SignedKeyList()
+                          : read_as<SignedKeyList>(engine.get("/edgeswarm/v1/key-list"));
+  if (!stored.ok() && stored.error().code != Errc::kNotFound) return stored.error();
+  if (stored.ok() && stored->version != 0) {
+    const auto list = es::bundle::parse_key_list(stored->text, "");
+    if (!list.ok()) return prefixed("the cluster ", list.error());
+    return "root-key = " + list->root_key;
+  }
+  if (user_config_directory().empty()) return std::string();
+  return bundles::key_setting(call_.console, default_key_file());
 }
 
 Result<NodeAddition::Membership> NodeAddition::create_cluster() const {
@@ -254,8 +276,8 @@ Status NodeAddition::run() {
                                                : Json()));
   if (before != Membership::kNone)
     ES_CHECK(check_not_copied(call_.console, board_, manager_, context_));
-  if (!options_.skips_key && !user_config_directory().empty()) {
-    ES_TRY(wanted.key_setting, bundles::key_setting(call_.console, default_key_file()));
+  if (!options_.skips_key) {
+    ES_TRY(wanted.key_setting, key_setting(before == Membership::kManager ? board_ : manager_));
   }
   wanted.is_member = before != Membership::kNone;
   // Without another manager, only the board knows about autolock.

@@ -44,12 +44,17 @@ install_package() {
 
 constexpr int kExitDoctorFailed = 3;
 
-// The caller sets `line`. The file may lack its last line feed, and may later get a token.
+// The caller sets `line`. The file may lack its last line feed, and may later get a token. A
+// board has only one root key, and keeps the one that it has.
 constexpr const char* kTrustFunction = R"sh(
 trust() (
   umask 077; file=/etc/edgeswarm.conf
-  [ -z "$line" ] || grep -qs "^$line" $file || { printf '\n%s\n' "$line" >>$file && sync $file &&
-    echo "$(uname -n) now accepts upgrades and bundles that are signed with your key."; }
+  case $line in
+    root-key*) known='[[:space:]]*root-key' signer="a key on the cluster's key list" ;;
+    *) known=$line signer="your key" ;;
+  esac
+  [ -z "$line" ] || grep -qs "^$known" $file || { printf '\n%s\n' "$line" >>$file && sync $file &&
+    echo "$(uname -n) now accepts upgrades and bundles that are signed with $signer."; }
 ); )sh";
 
 // Arguments: the package or "". The caller defines the functions that it calls.
