@@ -26,6 +26,7 @@ http {{
     location /whole/ {{ alias {root}/; max_ranges 0; }}
     location /private/ {{ alias {root}/; auth_basic lab; auth_basic_user_file {home}/users; }}
     location /noisy/ {{ alias {root}/; if ($connection_requests ~ [02468]$) {{ rewrite ^ /noise last; }} }}
+    location /reports/ {{ dav_methods PUT; create_full_put_path on; }}
     location ~ ^/redirected/(.*) {{ return 302 /$1; }}
     location ~ ^/downgraded/(.*) {{ return 302 http://$host:8080/$1; }}
     location ~ ^/moved/(.*) {{ return 302 /private/$1; }}

@@ -15,6 +15,12 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   if (clock == CLOCK_REALTIME) time->tv_sec += atoll(getenv("CLOCK_OFFSET_S"));
   return result;
 }
+// Mbed TLS checks the dates of certificates with this one.
+time_t time(time_t* seconds) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  return seconds ? *seconds = now.tv_sec : now.tv_sec;
+}
 """
 
 
