@@ -11,7 +11,6 @@ namespace es::client::backup {
 
 namespace {
 
-constexpr std::string_view kBackupMagic = "edgeswarm backup ";
 constexpr std::string_view kBackupVersion = "2\n";
 constexpr size_t kCostOffset = kBackupMagic.size() + kBackupVersion.size();
 constexpr size_t kSaltOffset = kCostOffset + 2;

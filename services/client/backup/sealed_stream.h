@@ -15,6 +15,8 @@
 
 namespace es::client::backup {
 
+// The first bytes of a backup of any version.
+constexpr std::string_view kBackupMagic = "edgeswarm backup ";
 // 32 MiB, which a board of 512 MB can spare. The passes make up for the 128 MiB that are usual.
 constexpr crypto::ScryptCost kKeyCost{15, 4};
 // Bounds the memory and the time that a damaged or hostile header can demand.

@@ -77,6 +77,7 @@ def test_refused_backups(lab):
     path = lab.write("earlier.backup", "earlier")
     lab["w1"].expect_refusal("not a manager", "backup", "create", *key_flags(lab), path)
     assert lab["w1"].request("POST", "/edgeswarm/v1/backup")[0] == 503
+    lab["m1"].expect_refusal("is not a backup", "backup", "create", *key_flags(lab), key_flags(lab)[1])
     lab["m1"].expect_refusal("at least 12", "backup", "create", path, input="short\n")
     lab["m1"].expect_refusal("a daemon is using", "backup", "create", *key_flags(lab), "--data-dir", lab["m1"].data_dir, f"{path}.new")
     lab["gone"].stop_daemon()

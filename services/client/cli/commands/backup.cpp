@@ -23,6 +23,18 @@ namespace es::client::cli {
 
 namespace {
 
+// After a forgotten word, the last one may name the passphrase's own file. The suffix alone is
+// enough, so that a damaged backup does not hold up the next one.
+Status check_backup_may_replace(const std::string& path) {
+  if (path.ends_with(".backup")) return {};
+  const os::FileHandle file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string start(backup::kBackupMagic.size(), '\0');
+  if (file.get() < 0 || read(file.get(), start.data(), start.size()) < 0)
+    return os::os_error("cannot read " + path);
+  if (start == backup::kBackupMagic) return {};
+  return invalid(path + " exists, and is not a backup; choose another file");
+}
+
 // Returns the number of parts that are incomplete.
 size_t warn_of_incomplete_parts(const Console& console,
                                 const std::vector<backup::ListedPart>& parts) {
@@ -154,6 +166,7 @@ Result<int> backup_create(Call& call) {
       !is_standard_output && lstat(paths[0].c_str(), &earlier) == 0 && S_ISREG(earlier.st_mode);
   if (replaces && !directory.empty())
     return conflict(paths[0] + " exists, and --data-dir saves only one board; name a new file");
+  if (replaces && earlier.st_size > 0) ES_CHECK(check_backup_may_replace(paths[0]));
 
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
   std::vector<backup::ListedPart> parts;
