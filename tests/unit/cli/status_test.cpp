@@ -212,6 +212,9 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Services/0/Update/State": "rollback_paused"})", "!update-paused", "", "service ps"},
       {R"({"/Services/0/Update/State": "rollback_completed"})", ""},
 
+      {R"({"/Bundles/0": {"Name": "shop", "Fault": "node kept", "Cause": "pi-2 is ready"}})",
+       "bundle-kept-node", "pi-2 is ready", "--remove-node"},
+      {R"({"/Nodes/0/LacksKeyList": true})", "key-list-missing", "revoked key", "root-key"},
       {R"({"/Restoring": true})", "!restore-incomplete"},
       {R"({"/ManagersKept": 3, "/Nodes/1": {"State": "ready", "Readings": {}},
            "/Nodes/2": {"State": "ready", "Readings": {}}})",
