@@ -61,7 +61,7 @@ struct UpgradeOverview {
   uint32_t feature_level = 0;                     // of the cluster
   std::vector<UpgradeNode> nodes;                 // empty in the overview
   std::vector<std::string> pending_reboots = {};  // nodes that are down, and still lack its system
-  bool is_superseded = false;  // it has changed no node, and its channel has a newer bundle
+  bool is_left_to_channel = false;  // its channel tries it again, or has superseded it
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &UpgradeOverview::id), field(2, "Name", &UpgradeOverview::name),
@@ -71,7 +71,7 @@ struct UpgradeOverview {
       field(7, "FeatureLevel", &UpgradeOverview::feature_level),
       field(8, "Nodes", &UpgradeOverview::nodes),
       field(9, "PendingReboots", &UpgradeOverview::pending_reboots),
-      field(10, "Superseded", &UpgradeOverview::is_superseded));
+      field(10, "LeftToChannel", &UpgradeOverview::is_left_to_channel));
 };
 
 // The body of POST /upgrade.

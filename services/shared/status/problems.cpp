@@ -115,21 +115,11 @@ void check_reboot(const RebootOverview& reboot, std::vector<Problem>& all) {
                  "edgeswarm node reboot " + joined_with(reboot.pending, " "));
 }
 
-// The problem bundle-waiting then has the cause, and says who tries again.
-bool has_waiting_channel(const Overview& overview, const UpgradeOverview& upgrade) {
-  return !upgrade.is_rollback && std::ranges::any_of(overview.channels, [&](const auto& one) {
-    return one.outcome == BundleOutcome::kWaiting && !one.cause.empty() &&
-           upgrade.name == one.name + " (sequence " + std::to_string(one.last_sequence) + ")";
-  });
-}
-
-void check_upgrade(const Overview& overview, const UpgradeOverview& upgrade,
-                   std::vector<Problem>& all) {
+void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const std::string what =
       (upgrade.is_rollback ? "the rollback of bundle " : "the upgrade to bundle ") + upgrade.name;
-  if (upgrade.state == UpgradeState::kFailed && !upgrade.is_superseded &&
-      !has_waiting_channel(overview, upgrade))
+  if (upgrade.state == UpgradeState::kFailed && !upgrade.is_left_to_channel)
     cluster.error("upgrade-stopped", what + " has stopped: " + upgrade.error,
                   "edgeswarm upgrade FILE, or edgeswarm upgrade --rollback");
   if (upgrade.state == UpgradeState::kRunning)
@@ -247,7 +237,7 @@ void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
   for (const NetworkOverlap& overlap : overview.overlaps) check_overlap(overview, overlap, all);
-  if (overview.upgrade) check_upgrade(overview, *overview.upgrade, all);
+  if (overview.upgrade) check_upgrade(*overview.upgrade, all);
   if (overview.reboot) check_reboot(*overview.reboot, all);
   check_systems(overview, all);
   if (overview.backup) check_backup(*overview.backup, all);

@@ -105,7 +105,7 @@ TEST_CASE("status finds each kind of problem") {
        "release-stalled", "ten minutes", "service logs migrate"},
       {R"({"/Bundles/0": {"Fault": "waiting", "Cause": "no secret"}})", "bundle-waiting",
        "no secret"},
-      {R"({"/Upgrade": {"State": "failed", "Superseded": true}})", ""},
+      {R"({"/Upgrade": {"State": "failed", "LeftToChannel": true}})", ""},
       {R"({"/Bundles/0": {"Fault": "unreachable"}})", "bundle-unreachable"},
       {R"({"/Bundles/0": {"Fault": "pending", "Node": "pi-1", "Cause": "waiting for pi-3"}})",
        "site-pending", "waiting for pi-3", "on pi-1: journalctl -u edgeswarm-site"},

@@ -115,6 +115,15 @@ constexpr std::array kUpgradeRoutes{
     Route{"POST", "/edgeswarm/v1/upgrade/trial", Access::kAnyNode, begin_trial},
 };
 
+// The problem bundle-waiting then has the cause of the stopped upgrade, and says who tries again.
+bool has_waiting_channel(const Cluster& cluster) {
+  if (cluster.upgrade.order.is_rollback) return false;
+  return std::ranges::any_of(cluster.channels, [&](const Channel& channel) {
+    return channel.outcome == BundleOutcome::kWaiting && !channel.cause.empty() &&
+           channel.last.digest == cluster.upgrade.order.bundle;
+  });
+}
+
 }  // namespace
 
 schema::UpgradeOverview upgrade_overview(const Backends& call) {
@@ -131,7 +140,7 @@ schema::UpgradeOverview upgrade_overview(const Backends& call) {
           cluster ? cluster->feature_level : 0,
           {},
           pending_reboots(call, upgrade),
-          upgrade.is_superseded};
+          upgrade.is_superseded || (cluster && has_waiting_channel(*cluster))};
 }
 
 std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }
