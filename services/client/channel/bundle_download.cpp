@@ -173,8 +173,13 @@ Result<bool> BundleDownload::receive_rest(const bundle::Part& part, uint64_t beg
   struct stat info{};
   fstat(file.get(), &info);
   const uint64_t stored_bytes = static_cast<uint64_t>(info.st_blocks) * 512;
-  if (stored_bytes < part.size_bytes)
-    ES_CHECK(upgrade::check_space_for_bundle(directory(), part.size_bytes - stored_bytes));
+  if (stored_bytes < part.size_bytes) {
+    const uint64_t rest_bytes = part.size_bytes - stored_bytes;
+    const bool is_large =
+        part.kind == bundle::PartKind::kImages || part.kind == bundle::PartKind::kSystem;
+    ES_CHECK(is_large ? upgrade::check_space_for_bundle(directory(), rest_bytes)
+                      : check_space_in_reserve(directory(), rest_bytes));
+  }
   complete_.erase(part.digest);
   while (begin < part.size_bytes) {
     ES_TRY(const std::string_view bytes, body.some(part.size_bytes - begin));
@@ -301,7 +306,11 @@ Status BundleDownload::fetch_blocks(const bundle::Part& part, uint64_t offset,
     end = block.end();
     size_bytes += block.size_bytes;
   }
-  ES_CHECK(upgrade::check_space_for_bundle(directory(), size_bytes));
+  // A node that has all layers needs only the root block.
+  ES_TRY(const layers::Block root, bundle::root_block(part));
+  const bool is_root = blocks.size() == 1 && blocks.front() == root;
+  ES_CHECK(is_root ? check_space_in_reserve(directory(), size_bytes)
+                   : upgrade::check_space_for_bundle(directory(), size_bytes));
   std::span<const layers::Block> rest = blocks;
   return repeat([&] { return try_blocks(part, offset, rest); });
 }

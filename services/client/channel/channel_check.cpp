@@ -197,6 +197,7 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Hea
   const auto file = source_->download();
   if (const auto now = source_->header(); !now.ok())
     return give_up_claim({kRefused, now.error().message});
+  if (!file.ok() && file.error().code == Errc::kIo) return record_error(id, file.error());
   if (!file.ok()) return file.error();
   ES_TRY(const bool is_open, is_window_open());
   if (!is_open) return Outcome{kPostponed, ""};

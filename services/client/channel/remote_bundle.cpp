@@ -8,6 +8,7 @@
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
 #include "services/client/channel/bundle_download.h"
@@ -81,6 +82,13 @@ Result<std::string> read_header_lines(layers::ByteSource& body) {
 std::string parent_directory(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 }  // namespace
+
+Status check_space_in_reserve(const std::string& directory, uint64_t size_bytes) {
+  constexpr uint64_t kStoreMarginBytes = 4 << 20;
+  const auto free_bytes = static_cast<uint64_t>(os::disk_space(directory).available_bytes);
+  if (free_bytes >= kStoreMarginBytes && free_bytes - kStoreMarginBytes >= size_bytes) return {};
+  return upgrade::check_space_for_bundle(directory, size_bytes);
+}
 
 RemoteBundle::RemoteBundle(registry::Url url, const registry::Settings& settings,
                            const bundle::Trust& trust, ChannelCache& cache, std::string path)
@@ -164,8 +172,7 @@ Status RemoteBundle::check_space() const {
   ES_TRY(const Header parsed, bundle::parse_header(cache_.header));
   const std::string directory = parent_directory(path_);
   ES_CHECK(os::make_directories(directory, 0700));
-  return upgrade::check_space_for_bundle(directory,
-                                         std::min<uint64_t>(size_of_bundle(parsed), 1 << 20));
+  return check_space_in_reserve(directory, std::min<uint64_t>(size_of_bundle(parsed), 1 << 20));
 }
 
 Result<BundleFile> RemoteBundle::download() {

@@ -36,6 +36,10 @@ struct ChannelCache {
   Status save(const std::string& path) const;
 };
 
+// Checks for room for a download that may be what repairs a full disk, and so may take most of the
+// reserve that upgrade::check_space_for_bundle() keeps. Errors: kIo.
+Status check_space_in_reserve(const std::string& directory, uint64_t size_bytes);
+
 class RemoteBundle {
  public:
   // `settings`, `trust` and `cache` must outlive this object. `path`: the directory for downloads.

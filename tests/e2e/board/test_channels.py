@@ -305,6 +305,25 @@ def test_full_disk(lab, channel):
         lab["m1"].machine.run("umount", channel.download().parent)
 
 
+def test_almost_full_disk(lab, channel):
+    """A stack and a known image may use the reserve. New layers are left to another manager."""
+    image = channel.new_image()
+    channel.publish(channel.create("-i", image))
+    expect(channel.tick(), 0, "Applied bundle")
+    machine, directory = lab["m1"].machine, channel.download().parent
+    machine.run("mount", "-t", "tmpfs", "-o", "size=160M", "tmpfs", directory)
+    try:
+        machine.run("fallocate", "--length", "153M", directory / "filler")
+        stack = lab.write("fix.json", json.dumps({"services": {"web": service("1")}}))
+        channel.publish(channel.create("-i", image, "-s", f"{channel.name}={stack}"))
+        expect(channel.tick(), 0, "Applied bundle")
+        channel.publish()
+        expect(channel.tick(), 1, "are free")
+        expect(channel.tick("m2"), 0, "Applied bundle")
+    finally:
+        machine.run("umount", directory)
+
+
 def test_disk_fills_during_download(lab, channel):
     channel.publish()
     channel.configure(f"{lab.www.nginx}/slow")
