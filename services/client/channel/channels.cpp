@@ -109,10 +109,14 @@ Result<int> check_channels(const Console& console, const ChannelOptions& options
   ChannelList channels = channels_with_urls(engine, options, node);
   SiteSticks sticks(engine, options, directory);
   if (takes_sticks) note("", add_sticks(sticks, options.name, channels));
-  if (channels.empty() && !options.is_scheduled)
-    return unavailable("no USB stick has " +
-                       bundles::OwnSite::read(engine, options.settings.site_name).name +
-                       ".bundle; plug one in, and do not mount it");
+  if (channels.empty() && !options.is_scheduled) {
+    if (sticks.empty())
+      return unavailable("no USB stick has " +
+                         bundles::OwnSite::read(engine, options.settings.site_name).name +
+                         ".bundle; plug one in, and do not mount it");
+    note("", unavailable("the USB stick has only the cards' first bundle, or one of another name; "
+                         "copy a later one to it"));
+  }
   for (const auto& [name, places] : in_order_of_trust(channels)) {
     note("bundle " + name + ": ",
          check_one_channel(console, engine, options, node, name, places, directory));

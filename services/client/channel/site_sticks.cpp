@@ -1,5 +1,6 @@
 #include "services/client/channel/site_sticks.h"
 
+#include "core/model/channel.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
@@ -9,6 +10,17 @@
 
 namespace es::client::channel {
 
+namespace {
+
+// The signer does not matter, because the stick may have stayed in since before a revocation.
+bool is_bundle_of_cards(const std::string& path) {
+  const auto file = bundle::BundleFile::open(path);
+  return file.ok() && file->header().manifest.name == config::kSiteSeries &&
+         file->header().manifest.sequence == kFirstBundleSequence;
+}
+
+}  // namespace
+
 Result<std::multimap<std::string, std::string>> SiteSticks::find(const std::string& fallback) {
   site_ = bundles::OwnSite::read(engine_, options_.settings.site_name).name;
   ES_TRY(sticks_, UsbStick::find(site_ + ".bundle", directory_));
@@ -16,6 +28,7 @@ Result<std::multimap<std::string, std::string>> SiteSticks::find(const std::stri
   for (const auto& stick : sticks_) {
     const std::string path = stick->path_of(site_ + ".bundle");
     const auto file = bundles::open_trusted(engine_, options_.settings, path);
+    if (is_bundle_of_cards(path)) continue;
     paths.emplace(file.ok() ? file->header().manifest.name : fallback, path);
   }
   return paths;

@@ -18,8 +18,10 @@ class SiteSticks {
       : engine_(engine), options_(options), directory_(std::move(directory)) {}
 
   // Mounts the sticks, and returns the paths of their bundles by series. A file that is not trusted
-  // counts for the series `fallback`, which then reports it. Errors: kIo.
+  // counts for the series `fallback`, which then reports it. The cards' first bundle is left out:
+  // `site apply` takes it when the boards have joined. Errors: kIo.
   Result<std::multimap<std::string, std::string>> find(const std::string& fallback);
+  bool empty() const { return sticks_.empty(); }
 
   // Writes the report to each stick that has none from this visit and this state of the channels.
   // Pre: the bundles are no longer read. Errors: those of UsbStick::write() and of the report.

@@ -150,6 +150,16 @@ def test_stick(lab):
         assert series.tick(on="m2") == 1 and stick.written_sectors() == written
 
 
+def test_stick_with_the_bundle_of_the_cards(lab):
+    series = Series(lab, "default", more="bundle-usb = yes")
+    series.sequence = -1
+    with UsbStick(lab) as stick:
+        stick.write("berlin.bundle", series.create(series.stack("early")))
+        stick.plug(lab["m2"])
+        series.tick(on="m2")
+        assert stick.read("berlin.json") and "early" not in lab["m2"].es("stack", "ls") and not series.problems()
+
+
 def test_stick_waits_for_nobody(lab):
     """Another manager has the claim, but its server lacks the images. The next stick comes while this manager is busy."""
     series = Series(lab, "visit", "visit", more="bundle-usb = yes")
