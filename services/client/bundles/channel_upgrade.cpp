@@ -41,8 +41,8 @@ Result<bool> lacks_upgrade(const es::bundle::Manifest& manifest, const schema::U
 
 }  // namespace
 
-Result<bool> needs_upgrade(EngineClient& engine, const es::bundle::Header& header,
-                           const Channel& channel, bool is_newer_here) {
+Result<UpgradeNeed> upgrade_need(EngineClient& engine, const es::bundle::Header& header,
+                                 const Channel& channel, bool is_newer_here) {
   ES_TRY(const auto state, fetch_upgrade(engine));
   const bool is_known = channel.upgrade.contents == upgrade_contents(header);
   const bool was_rolled_out = is_known && channel.upgrade.is_complete;
@@ -55,7 +55,8 @@ Result<bool> needs_upgrade(EngineClient& engine, const es::bundle::Header& heade
       std::ranges::any_of(state.nodes, is_busy))
     return unavailable("the upgrade to bundle " + state.name + " is not complete yet");
   // A node on trial reports the new version, which it may not keep.
-  const bool is_unproven = is_known || state.state == UpgradeState::kRunning;
+  const bool is_unproven =
+      state.state == UpgradeState::kRunning || (is_known && state.state == UpgradeState::kFailed);
   bool is_needed = is_newer_here || (is_unproven && !was_rolled_out);
   for (const schema::UpgradeNode& node : state.nodes) {
     if (node.is_down || (was_rolled_out && !node.is_manager)) continue;
@@ -63,7 +64,8 @@ Result<bool> needs_upgrade(EngineClient& engine, const es::bundle::Header& heade
     if (!lacks.ok()) return prefixed("node " + node.name + ": the bundle ", lacks.error());
     is_needed = is_needed || *lacks;
   }
-  return is_needed;
+  if (is_needed) return UpgradeNeed::kBeforeStacks;
+  return is_known && !was_rolled_out ? UpgradeNeed::kForLaterBoards : UpgradeNeed::kNone;
 }
 
 Status start_channel_upgrade(EngineClient& engine, const es::bundle::BundleFile& file,

@@ -252,16 +252,25 @@ Result<bool> Installer::start_roll_out(const Json& info) {
       programs.edgeswarm == nullptr
           ? upgrade::ProgramAge::kSame
           : upgrade::compare_programs(programs, text_at(info, "/Program"));
-  ES_TRY(const bool is_needed,
-         needs_upgrade(engine_, bundle_.header(), channel, age == upgrade::ProgramAge::kNewer));
-  if (!is_needed) {
+  ES_TRY(const UpgradeNeed need,
+         upgrade_need(engine_, bundle_.header(), channel, age == upgrade::ProgramAge::kNewer));
+  if (need == UpgradeNeed::kNone) {
     if (age == upgrade::ProgramAge::kOlder && channel.last != id_) console_.out(kKeepsNewerProgram);
     return false;
   }
   ES_CHECK(bundle_.verify());
   ES_CHECK(fetch_upgrade_parts(engine_, bundle_));
   ES_CHECK(options_.after_fetch());
-  ES_CHECK(start_channel_upgrade(engine_, bundle_, id_, options_.reapply));
+  if (const Status begun = start_channel_upgrade(engine_, bundle_, id_, options_.reapply);
+      !begun.ok()) {
+    // The API returns the leader's refusal as kInvalid.
+    const Error& error = begun.error();
+    const bool is_refused = error.code == Errc::kPrecondition || error.code == Errc::kInvalid;
+    if (!is_refused || need == UpgradeNeed::kBeforeStacks) return error;
+    console_.out(
+        "Skipping the upgrade, which no node that is up needs: " + one_line(error.message) + "\n");
+    return false;
+  }
   console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
   return true;
 }

@@ -27,7 +27,7 @@ def lab(lab):
     laptop(lab, "bundle", "key", "root")
     laptop(lab, "bundle", "key", "new")
     lab.settings = laptop(lab, "bundle", "key", "stolen") + f"upgrade-trial = 1s\nbundle-url = {lab.www.nginx}/card\n"
-    for version, key in enumerate(["stolen.pub"] + ["new.pub"] * 4, 1):
+    for version, key in enumerate(["stolen.pub"] + ["new.pub"] * 5, 1):
         signed = laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", key, "--version", version, f"{version}.list")
     lab.root_line = signed.splitlines()[-1] + "\n"
     lab.config = lab.write("card.conf", lab.settings + lab.root_line)
@@ -42,7 +42,7 @@ def laptop(lab, *args, refusal=None):
 
 
 def create(lab, key, version, sequence, *flags):
-    """Returns the path of a bundle with a stack, unless the flags add a program."""
+    """Returns the path of a bundle with a stack, unless the flags have -p."""
     web = {"image": "busybox", "command": ["sleep", "9999"], "stop_grace_period": "0s", "environment": [f"V={version}.{sequence}"],
            "deploy": {"update_config": {"monitor": "1s"}}}
     stack = () if "-p" in flags else ("-s", "shop=" + lab.write("project/stack.json", json.dumps({"services": {"web": web}})))
@@ -138,17 +138,28 @@ def test_an_upgrade_needs_the_list_and_can_bring_one(lab):
     await_list(lab["w1"], 4)
 
 
+def test_stacks_do_not_wait_for_a_program_that_all_nodes_have(lab):
+    manager, program = lab["m1"], lab.builds.newer()
+    publish(lab, create(lab, "new", 4, 2, "--program", program), "card")
+    release_after(lab, 1)
+    wait_for("the upgrade", lambda: manager.get("/edgeswarm/v1/channels")[0]["Outcome"] == "upgraded", UPGRADE_TIMEOUT, 0.5)
+    manager.es("swarm", "update", "--autolock=true")
+    publish(lab, create(lab, "new", 5, 1, "--program", program), "card")
+    assert release_after(lab, 1) == "5.1"
+    manager.es("swarm", "update", "--autolock=false")
+
+
 def test_a_manager_that_cannot_store_a_list_passes_it_on(lab):
     manager, directory = lab["m1"], f"{lab['m1'].data_dir}/bundles"
     manager.machine.run("mount", "-o", "bind,ro", directory, directory)
-    publish(lab, create(lab, "new", 5, 1), "card")
+    publish(lab, create(lab, "new", 6, 1), "card")
     release_after(lab, 1)
-    await_list(lab["w1"], 5)
+    await_list(lab["w1"], 6)
     wait_for("the problem", lambda: ("key-list-missing", "m1") in problems(manager))
     manager.machine.run("umount", directory)
-    await_list(manager, 5)
+    await_list(manager, 6)
     wait_for("its end", lambda: ("key-list-missing", "m1") not in problems(manager))
-    assert release_after(lab, 1) == "5.1"
+    assert release_after(lab, 1) == "6.1"
 
 
 def test_a_spare_card_gets_the_list_when_it_has_the_root_key(lab):
@@ -156,7 +167,7 @@ def test_a_spare_card_gets_the_list_when_it_has_the_root_key(lab):
     spare.es("join", lab["m1"].es("join-token", "-q", "worker"))
     wait_for("the problem", lambda: ("key-list-missing", "spare") in problems(lab["m1"]))
     lab.write("spare.conf", lab.settings + lab.root_line)
-    await_list(spare, 5)
+    await_list(spare, 6)
     wait_for("its end", lambda: ("key-list-missing", "spare") not in problems(lab["m1"]))
     spare.power_off()
 
@@ -166,5 +177,5 @@ def test_a_worker_brings_the_list_back_after_a_restore(lab):
     destroy(manager)
     manager.power_on()
     manager.es("restore", *key_flags(lab), f"{lab.directory}/old.backup", timeout=180)
-    wait_for("the list in the cluster", lambda: manager.get("/edgeswarm/v1/key-list")["Version"] == 5, timeout=60)
+    wait_for("the list in the cluster", lambda: manager.get("/edgeswarm/v1/key-list")["Version"] == 6, timeout=60)
     expect_refused(manager, create(lab, "stolen", 1, 1, "--name", "other"), "older key list")
