@@ -23,6 +23,7 @@ http {{
     listen 8080; listen 8443 ssl; ssl_certificate {certificate}; ssl_certificate_key {home}/key;
     root {root};
     location /slow/ {{ alias {root}/; limit_rate 300k; }}
+    location /crawling/ {{ alias {root}/; limit_rate 10k; }}
     location /whole/ {{ alias {root}/; max_ranges 0; }}
     location /private/ {{ alias {root}/; auth_basic lab; auth_basic_user_file {home}/users; }}
     location /noisy/ {{ alias {root}/; if ($connection_requests ~ [02468]$) {{ rewrite ^ /noise last; }} }}

@@ -49,6 +49,7 @@ class ChannelCheck {
   Result<Outcome> apply_newest(Survey& found);
   Result<Outcome> apply_in_cluster();
   Result<Outcome> known_outcome(const bundle::Header& header);
+  Status count_run_as_killed();
   Result<Outcome> download_and_apply(const bundle::Header& header);
   Result<Outcome> record_error(const BundleId& id, const Error& error);
 
@@ -190,10 +191,24 @@ Result<ChannelCheck::Outcome> ChannelCheck::record_error(const BundleId& id, con
   return row_ == before ? Outcome{Outcome::Kind::kKnownFault, error.message} : fault;
 }
 
+// A slow server can hold a run until systemd kills it, so the run counts until it has ended.
+Status ChannelCheck::count_run_as_killed() {
+  const uint64_t count = sources_.killed_run_count(*source_);
+  if (options_.is_scheduled && count >= kMaxFruitlessRuns)
+    ES_CHECK(bundles::report_problem(
+        engine_, row_,
+        {node_id_, BundleFault::kUnreachable,
+         "cannot fetch " + source_->title() + " in time; the server or the link is too slow"}));
+  sources_.set_killed_run_count(*source_, count + 1);
+  (void)sources_.save();  // A full run directory must not keep an update from the site.
+  return {};
+}
+
 Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Header& header) {
   using enum Outcome::Kind;
   const BundleId id = upgrade::bundle_id(header);
   ES_CHECK(claim(id));
+  ES_CHECK(count_run_as_killed());
   const auto file = source_->download();
   if (const auto now = source_->header(); !now.ok())
     return give_up_claim({kRefused, now.error().message});
@@ -252,6 +267,9 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_newest(Survey& found) {
     if (!next_urls.empty() && std::ranges::count(next_urls, source_->url()) == 0)
       ES_CHECK(confirm_url(offer));
     Result<Outcome> outcome = download_and_apply(offer.header);
+    const bool is_cut_short = !outcome.ok() && (outcome.error().reason == Reason::kInterrupted ||
+                                                outcome.error().code == Errc::kConflict);
+    if (!is_cut_short) sources_.set_killed_run_count(*source_, 0);
     if (const auto now = source_->header(); !now.ok())
       outcome = Outcome{Outcome::Kind::kRefused, now.error().message};
     else if (outcome.ok() || !is_source_down(outcome.error()))
@@ -297,7 +315,7 @@ Status ChannelCheck::run(const std::string& cache_directory) {
   cache_ = ChannelCache::load(path, joined_with(places_.urls, " "));
   ES_CHECK(sources_.open(path));
   const Status applied = apply_and_report();
-  ES_CHECK(sources_.save(path));
+  ES_CHECK(sources_.save());
   ES_CHECK(cache_.save(path));
   return applied;
 }

@@ -10,6 +10,7 @@
 namespace es::client::channel {
 
 Status ChannelSources::open(const std::string& path) {
+  cache_path_ = path;
   reload_trust();
   for (const std::string& file : places_.files) sources_.push_back(source_on_stick(file, trust_));
   url_caches_.resize(places_.urls.size());
@@ -23,9 +24,9 @@ Status ChannelSources::open(const std::string& path) {
   return {};
 }
 
-Status ChannelSources::save(const std::string& path) const {
+Status ChannelSources::save() const {
   for (size_t i = 0; i < url_caches_.size(); ++i)
-    ES_CHECK(url_caches_[i].save(path + "." + std::to_string(i)));
+    ES_CHECK(url_caches_[i].save(cache_path_ + "." + std::to_string(i)));
   return {};
 }
 
@@ -35,6 +36,19 @@ void ChannelSources::reload_trust() {
 
 void ChannelSources::discard() const {
   for (const auto& source : sources_) source->discard();
+}
+
+uint64_t ChannelSources::killed_run_count(const BundleSource& source) const {
+  for (size_t i = 0; i < url_caches_.size(); ++i) {
+    if (places_.urls[i] == source.url()) return url_caches_[i].failure_count;
+  }
+  return 0;
+}
+
+void ChannelSources::set_killed_run_count(const BundleSource& source, uint64_t count) {
+  for (size_t i = 0; i < url_caches_.size(); ++i) {
+    if (places_.urls[i] == source.url()) url_caches_[i].failure_count = count;
+  }
 }
 
 Result<bundle::Header> ChannelSources::accepted_header(const BundleSource& source) const {
@@ -105,6 +119,8 @@ Result<Survey> ChannelSources::survey(bool asks_servers, bool has_claim) {
     if (found.lost_update.ok() && is_lost_update(*sources_[i], *starts[i], header.error()))
       found.lost_update = header.error();
   }
+  std::ranges::stable_sort(found.offers, {},
+                           [this](const Offer& one) { return killed_run_count(*one.source); });
   std::ranges::stable_sort(found.offers, [](const Offer& a, const Offer& b) {
     return upgrade::bundle_id(a.header).is_newer_than(upgrade::bundle_id(b.header));
   });

@@ -47,7 +47,7 @@ class ChannelSources {
   // Call this first, and once. The files of the caches start with `path`. Errors: kInvalid.
   Status open(const std::string& path);
   // Writes the caches. Errors: kIo.
-  Status save(const std::string& path) const;
+  Status save() const;
 
   bool empty() const { return sources_.empty(); }
   // Reads the header of each source, and takes a newer key list from it. The offers point into this
@@ -57,6 +57,11 @@ class ChannelSources {
   void reload_trust();
   // Removes all downloads.
   void discard() const;
+
+  // Returns how many runs in a row were killed while they used `source`; 0 for a stick. Among equal
+  // offers, the lowest count comes first.
+  uint64_t killed_run_count(const BundleSource& source) const;
+  void set_killed_run_count(const BundleSource& source, uint64_t count);
 
  private:
   Result<bundle::Header> accepted_header(const BundleSource& source) const;
@@ -70,6 +75,7 @@ class ChannelSources {
   const std::string& name_;
   const ChannelPlaces& places_;
   const Channel& row_;
+  std::string cache_path_;
   bundle::Trust trust_;
   std::vector<ChannelCache> url_caches_;
   std::vector<std::unique_ptr<BundleSource>> sources_;  // the sticks first, which cost no bytes

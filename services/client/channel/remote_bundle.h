@@ -26,9 +26,10 @@ struct ChannelCache {
   // Identifies a shared file that was fetched whole, and did not match.
   std::string damaged_shared_file;
 
-  uint64_t failure_count = 0;  // of the timer's runs, in a row
-  std::string awaited_claim;   // of another manager
-  uint64_t wait_count = 0;     // the timer's runs that have found this claim
+  // Of a channel: the timer's runs that have failed in a row. Of one URL: those that were killed.
+  uint64_t failure_count = 0;
+  std::string awaited_claim;  // of another manager
+  uint64_t wait_count = 0;    // the timer's runs that have found this claim
 
   // Returns an empty cache if the file is missing or belongs to another URL.
   static ChannelCache load(const std::string& path, const std::string& url);

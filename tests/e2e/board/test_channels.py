@@ -196,6 +196,22 @@ def test_resume(lab, channel):
     assert (client, status) == (lab["m1"].ip, 206) and rest < size - stored + BLOCK_BYTES
 
 
+def test_crawling_server(lab, channel):
+    """Runs that are killed become a problem, and a second server gets its turn."""
+    channel.publish()
+    channel.configure(f"{lab.www.nginx}/crawling")
+    cache = pathlib.Path(lab["m1"].run_dir, "channels", f"{channel.name}.0")
+    for count in range(1, RUNS_UNTIL_PROBLEM + 2):
+        assert channel.problems("m1") == {}
+        run = channel.start_tick()
+        wait_for("the download", lambda: cache.exists() and str(count) in cache.read_text().splitlines())
+        kill(run)
+    assert "too slow" in channel.problems("m1")["bundle-unreachable"]
+    channel.configure(f"{lab.www.nginx}/crawling", f"bundle-url = {channel.name}={lab.www.python}/{channel.name}")
+    expect(channel.tick(), 0, "Applied bundle")
+    assert downloaded_bytes(lab) < 1_000_000 and channel.problems("m1") == {}
+
+
 def test_connection_lost(lab, channel):
     """One run goes on by itself when the server closes the connection."""
     content = channel.publish()
