@@ -47,7 +47,9 @@ Status try_services(Draft& scratch, const CommandContext& context, const SubmitR
     if (before && label_value(before->spec.labels, kStackLabel) != release.stack)
       return prefixed(location, name_conflict("service", spec.name));
     if (before && !same_mode(spec.mode, before->spec.mode))
-      return invalid(location + "the mode of a service cannot change; run `edgeswarm service rm " +
+      return invalid(location +
+                     "the mode of a service cannot change; give it another name, or run "
+                     "`edgeswarm service rm " +
                      spec.name + "` first");
     if (release.plans[i].change == ServiceChange::kNone) {
       // The nodes may have changed since the last deploy.

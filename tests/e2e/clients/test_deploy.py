@@ -63,6 +63,20 @@ def test_changed_volume(lab):
     board.es("stack", "rm", "d")
 
 
+def test_network_of_a_failed_release(lab):
+    """It can be corrected, until a service uses it."""
+    board = lab["m1"]
+
+    def with_network(command, internal):
+        return deploy_args(lab, "n", {"app": service(command, networks=["new"])}, networks={"new": {"internal": internal}})
+    board.es(*deploy_args(lab, "n", {"app": service()}))
+    board.expect_refusal("went back to release 1", *with_network("false", True), timeout=120)
+    assert "Updating network n_new" in board.es(*with_network("sleep 1d", False))
+    assert not board.get("/networks/n_new")["Internal"]
+    board.expect_refusal("a network in use cannot change", *with_network("sleep 1d", True))
+    board.es("stack", "rm", "n")
+
+
 def test_causes(lab):
     """The service that fails a release is named with its cause, and `stack logs` has the output of all."""
     board = lab["m1"]

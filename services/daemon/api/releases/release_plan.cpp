@@ -200,6 +200,14 @@ class ReleasePlanner {
     return one.spec.is_null() && !is_defined_in_request(one) ? missing_external(one) : Status();
   }
 
+  // A release that fails returns to the last good one, which names its networks by ID.
+  bool is_needed_for_rollback(const Network& network, const std::string& stack) const {
+    const ReleaseRef good = last_good_release(orchestrator::releases_of(draft_, stack));
+    return good && std::ranges::any_of(good->services, [&](const ServiceSpec& spec) {
+             return is_attached_to(*spec.task, network.id.to_string());
+           });
+  }
+
   Status add_network(const StackObject& one, const std::string& stack) {
     if (one.spec.is_null()) {
       ServiceSpec user;
@@ -226,10 +234,16 @@ class ReleasePlanner {
           subject + " exists, but not in this stack; mark it as external, or give it another name");
     const std::vector<std::string> keys = network_differences(*existing, spec);
     if (keys.empty()) return {};
+    // A release that has gone back leaves its new networks, which must not refuse their correction.
+    if (!is_needed_for_rollback(*existing, stack) &&
+        prepare(orchestrator::RemoveNetwork{existing->id}).ok()) {
+      tell(plan_.preparation_lines, "update", subject, keys);
+      return prepare(orchestrator::CreateNetwork{std::move(spec)});
+    }
     return invalid(
         subject + " exists, and differs in " + joined_with(keys, ", ") +
-        "; a network cannot change, so give it another name, or run `edgeswarm stack rm " + stack +
-        "` first");
+        "; a network in use cannot change, so give it another name, or run `edgeswarm stack rm " +
+        stack + "` first");
   }
 
   // Returns false if no version of the file has this content. The digest then stands in for it.
