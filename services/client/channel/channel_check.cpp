@@ -61,6 +61,7 @@ class ChannelCheck {
   const ChannelPlaces& places_;
   ChannelCache cache_;              // only for its counts; each URL has a cache of its own
   BundleSource* source_ = nullptr;  // whose bundle is being applied
+  bool has_all_servers_ = true;     // see Survey
   const NodeId node_id_ = NodeId::parse(node_.id).value_or(NodeId());
   Channel row_;  // as it was last read; empty unless the node is a manager
   ChannelSources sources_{engine_, options_, node_, name_, places_, row_};
@@ -159,9 +160,12 @@ Status ChannelCheck::claim(const BundleId& id) {
 }
 
 Result<ChannelCheck::Outcome> ChannelCheck::give_up_claim(Outcome outcome) {
-  // A server that shows an error page for a while must not cost the download of a bundle that waits.
-  const bool is_bad_header = outcome.kind == Outcome::Kind::kRefused && source_ == nullptr;
-  if (is_bad_header && has_claim() && row_.claim->bundle == row_.last) return outcome;
+  if (source_ == nullptr && has_claim()) {
+    // A server that is down or shows an error page may still have the bundle that is half fetched.
+    if (!has_all_servers_ && row_.needs_manager_for(row_.claim->bundle)) return outcome;
+    // A refused file must not cost the download of a bundle that waits.
+    if (outcome.kind == Outcome::Kind::kRefused && row_.claim->bundle == row_.last) return outcome;
+  }
   sources_.discard();
   if (has_claim()) ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kUnclaim}));
   return outcome;
@@ -289,6 +293,7 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   if (sources_.empty()) return give_up_claim({kCurrent, ""});  // Its stick has been pulled.
   const Result<bool> is_open = places_.urls.empty() ? true : is_window_open();
   ES_TRY(Survey found, sources_.survey(is_open.ok() && *is_open, has_claim()));
+  has_all_servers_ = found.has_all_servers;
   const bool is_due = !found.offers.empty() &&
                       (options_.install.reapply ||
                        row_.needs_manager_for(upgrade::bundle_id(found.offers.front().header)));
@@ -302,7 +307,8 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
     }
     ES_CHECK(is_open);
     if (!*is_open) return Outcome{kPostponed, ""};
-    if (found.offers.empty() || !has_claim()) ES_CHECK(found.outage);
+    const bool has_download = has_claim() && row_.claim->bundle == row_.last;
+    if (found.offers.empty() || !has_download) ES_CHECK(found.outage);
     if (found.offers.empty()) return give_up_claim({kRefused, found.refusal.error().message});
     ES_TRY(outcome, known_outcome(found.offers.front().header));
   }

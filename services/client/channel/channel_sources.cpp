@@ -91,6 +91,7 @@ Result<Survey> ChannelSources::survey(bool asks_servers, bool has_claim) {
   Survey found;
   std::vector<Result<std::string>> starts;
   bool has_server = false;
+  size_t served_count = 0;
   bool needs_last_resort = true;
   for (const auto& source : sources_) {
     if (!source->url().empty() && !asks_servers) break;
@@ -100,12 +101,14 @@ Result<Survey> ChannelSources::survey(bool asks_servers, bool has_claim) {
     if (start.ok()) {
       ES_TRY(trust_, bundles::update_trust(engine_, options_.settings, *start));
       has_server = !source->url().empty();
+      if (has_server && bundle::parse_header(*start).ok()) ++served_count;
       needs_last_resort = needs_last_resort && !replaces_former_urls(*source);
     } else if (found.outage.ok()) {
       found.outage = start.error();
     }
   }
   if (has_server) found.outage = {};
+  found.has_all_servers = served_count == places_.urls.size();
   for (size_t i = 0; i < starts.size(); ++i) {
     const auto header = accepted_header(*sources_[i]);
     // A bundle that this manager has downloaded and tried needs no server for the next attempt.

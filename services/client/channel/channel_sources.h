@@ -34,7 +34,8 @@ struct Survey {
   std::vector<Offer> offers;  // the acceptable bundles, the newest first
   Status outage;              // set only if no server has answered
   Status refusal;
-  Status lost_update;  // a refusal that another source with the last bundle must not hide
+  Status lost_update;            // a refusal that another source with the last bundle must not hide
+  bool has_all_servers = false;  // each was asked, and has sent the header of some bundle
 };
 
 class ChannelSources {

@@ -196,6 +196,22 @@ def test_resume(lab, channel):
     assert (client, status) == (lab["m1"].ip, 206) and rest < size - stored + BLOCK_BYTES
 
 
+def test_download_outlasts_an_outage(lab, channel):
+    """Neither a stale mirror nor the page of a portal ends it, but a server that has withdrawn the bundle does."""
+    old = channel.publish()
+    expect(channel.tick(), 0, "Applied bundle")
+    lab.www.publish("stale", old)
+    channel.publish()
+    stored = channel.cut_download()
+    channel.publish(b"<html>")
+    expect(channel.tick(), 1, "is not a bundle")
+    channel.configure(lab.www.nginx, f"bundle-url = {channel.name}={lab.www.nginx}/stale")
+    os.unlink(f"{lab.www.root}/{channel.name}")
+    assert channel.tick() == (0, "") and channel.is_claimed() and channel.stored_bytes() >= stored
+    channel.publish(old)
+    assert channel.tick() == (0, "") and not channel.is_claimed() and not channel.download().exists()
+
+
 def test_crawling_server(lab, channel):
     """Runs that are killed become a problem, and a second server gets its turn."""
     channel.publish()
