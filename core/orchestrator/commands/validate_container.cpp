@@ -139,8 +139,7 @@ Status validate_strings(const ContainerSpec& container) {
                    std::to_string(kMaxContainerHostnameBytes) + " characters");
   for (const std::string& variable : container.env) {
     if (variable.empty() || variable.front() == '=')
-      return invalid("ContainerSpec: invalid environment variable: \"" + shortened(variable) +
-                     "\"");
+      return invalid("ContainerSpec: invalid environment variable: it has no name");
   }
   return {};
 }

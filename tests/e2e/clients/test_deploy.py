@@ -57,7 +57,7 @@ def test_changed_volume(lab):
     board.es(*deploy_args(lab, "d", services, volumes={"data": {"labels": {"a": "b"}}}))
     assert board.get("/volumes/d_data")["Labels"]["a"] == "b"
     changed = deploy_args(lab, "d", services, volumes={"data": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}})
-    board.expect_refusal("volume d_data exists with other driver_opts", *changed)
+    board.expect_refusal("volume d_data exists with other driver_opts (device, type);", *changed)
     board.docker(*changed, "-d")
     wait_for("the node's refusal", lambda: any("other driver_opts" in task["Status"].get("Err", "") for task in board.tasks("d_app")))
     board.es("stack", "rm", "d")

@@ -54,6 +54,18 @@ std::vector<std::string> network_differences(const Network& network, const Netwo
   return differences;
 }
 
+// Returns only the keys, because a value may be sealed in its bundle, and errors go into reports.
+std::vector<std::string> changed_option_keys(const Labels& before, const Labels& after) {
+  Labels all = before;
+  all.insert(after.begin(), after.end());
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : all) {
+    const auto now = after.find(key);
+    if (!before.contains(key) || now == after.end() || now->second != value) keys.push_back(key);
+  }
+  return keys;
+}
+
 // A reference to a file differs in its ID if the file has a new version.
 std::vector<std::string> service_changes(const ServiceSpec& before, const ServiceSpec& after) {
   std::vector<std::string> changes;
@@ -353,7 +365,7 @@ class ReleasePlanner {
                                : std::nullopt;
       if (!options || *options == mount.volume.driver.options) continue;
       return invalid("volume " + mount.source + " exists with other driver_opts (" +
-                     joined_with(changes_between(*options, mount.volume.driver.options), ", ") +
+                     joined_with(changed_option_keys(*options, mount.volume.driver.options), ", ") +
                      "); a volume cannot change, so give it another name, or remove the stack and "
                      "run `edgeswarm volume rm " +
                      mount.source + "` on each node that has it");
