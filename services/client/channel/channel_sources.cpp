@@ -71,7 +71,12 @@ Result<bundle::Header> ChannelSources::accepted_header(const BundleSource& sourc
 // the first, unless that has a newer bundle, even one with the wrong key or for the wrong site.
 bool ChannelSources::is_lost_update(const BundleSource& source, const std::string& start,
                                     const Error& refusal) const {
-  if (source.url().empty()) return refusal.code != Errc::kPrecondition;
+  if (source.url().empty()) {
+    // A stick that has stayed in is only out of date, by its sequence or by its key list.
+    if (refusal.code != Errc::kUnauthorized) return refusal.code != Errc::kPrecondition;
+    const auto list = bundle::parse_key_list(bundle::key_list_text(start), "");
+    return (list.ok() ? list->version : 0) >= trust_.key_list.version;
+  }
   if (row_.settings.is_last_resort(source.url(), places_.card_urls)) return false;
   const auto header = bundle::parse_header(start);
   return header.ok() && upgrade::bundle_id(*header).is_newer_than(row_.last);

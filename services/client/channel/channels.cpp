@@ -62,7 +62,10 @@ std::vector<std::pair<std::string, ChannelPlaces>> in_order_of_trust(const Chann
 }
 
 Status add_sticks(SiteSticks& sticks, const std::string& only_name, ChannelList& to) {
-  const std::string usual = to.empty() ? config::kSiteSeries : to.begin()->first;
+  // Only a channel with a server can tell that a stick is merely out of date.
+  auto first = std::ranges::find_if(to, [](const auto& one) { return !one.second.urls.empty(); });
+  if (first == to.end()) first = to.begin();
+  const std::string usual = to.empty() ? config::kSiteSeries : first->first;
   ES_TRY(const auto paths, sticks.find(only_name.empty() ? usual : only_name));
   for (const auto& [name, path] : paths) {
     if (only_name.empty() || name == only_name) to[name].files.push_back(path);

@@ -10,6 +10,7 @@ import pytest
 from lib.backups import STATE_ONLY, destroy, key_flags
 from lib.status import problems
 from lib.upgrades import UPGRADE_TIMEOUT, Builds, years
+from lib.usb_stick import UsbStick
 from lib.waiting import wait_for
 from lib.web_servers import WebServers
 
@@ -128,6 +129,17 @@ def test_a_site_whose_first_server_is_gone_is_not_stranded(lab):
     # The second server may be a thief's, with a copy of the owner's file.
     publish(lab, create(lab, "new", 3, 3), "card")
     assert release_after(lab, 1) == "3.3"
+
+
+def test_a_stick_that_has_stayed_in_is_no_problem(lab):
+    """But the visitor of a site without a server learns of the older list."""
+    settings = f"{lab.root_line}site-name = barn\nbundle-usb = yes\n"
+    with UsbStick(lab) as stick:
+        stick.write("barn.bundle", create(lab, "new", 2, 9).read_bytes())
+        stick.plug(lab["m1"])
+        for more, is_refused in ((("--name", "offline"), True), ((), False)):
+            done = lab["m1"].on_board("bundle", "apply", "--scheduled", "--config", lab.write("usb.conf", lab.settings + settings), *more)
+            assert (b"older key list" in stick.read("barn.json")) == is_refused, done
 
 
 def test_an_upgrade_needs_the_list_and_can_bring_one(lab):
