@@ -164,8 +164,11 @@ void check_system(Report& report) {
                       "no undervoltage since the last boot");
   else
     report.add_note("power", "not checked; this board or its kernel does not report the voltage");
-  report.add_result("heat", board::thermal_condition(report.board),
-                    temperature ? celsius_text(*temperature) : "no throttling was reported");
+  const std::string overheating = board::thermal_condition(report.board);
+  if (temperature || !overheating.empty())
+    report.add_result("heat", overheating, temperature ? celsius_text(*temperature) : "");
+  else
+    report.add_note("heat", "not checked; this board or its kernel reports no temperature");
 }
 
 }  // namespace es::client

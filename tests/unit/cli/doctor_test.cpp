@@ -12,8 +12,9 @@ namespace es::client {
 namespace {
 
 Finding find_finding(const ports::HostInfo& host_info, const BoardDescription& board,
-                     std::string_view topic) {
+                     std::string_view topic, bool has_thermal_sensor = true) {
   Report report{EngineClient("/nosuch"), {}, {}, host_info, board};
+  if (has_thermal_sensor) report.readings.temperature_millicelsius = 50'000;
   check_system(report);
   check_storage(report);
   const auto found = std::ranges::find(report.findings, topic, &Finding::topic);
@@ -47,6 +48,8 @@ TEST_CASE("doctor distinguishes undervoltage from heat, and finds a worn card") 
   board.was_throttled = true;
   board.card = {"eMMC", "8GTF4R", "", 0, 90, SpareBlocks::kNormal};
   CHECK(find_finding({}, board, "heat").severity == Severity::kError);
+  CHECK(find_finding({}, board, "heat", false).severity == Severity::kError);
+  CHECK(find_finding({}, {}, "heat", false).severity == Severity::kNote);
   CHECK(find_finding({}, board, "power").severity == Severity::kNote);
   CHECK(find_finding({}, board, "card").message == "eMMC 8GTF4R has used up to 90 % of its life");
   board.had_undervoltage = true;
