@@ -365,7 +365,10 @@ Status validate(const FileSpec& spec) {
                    std::to_string(limit_bytes) + " bytes");
   ES_CHECK(check_counts(("a " + kind).c_str(), {{spec.labels.size(), kMaxLabels, "labels"}}));
   ES_CHECK(check_size("the list of labels", wire::encoded_size(spec) - spec.data.size()));
-  return spec.is_template ? check_template(spec.data) : Status();
+  Status valid = spec.is_template ? check_template(spec.data) : Status();
+  if (valid.ok() || spec.kind != FileKind::kSecret) return valid;
+  // The error would quote the secret, and may go into the site's report.
+  return invalid("the template of the secret is wrong; check each {{ }} in it");
 }
 
 Status validate(const ClusterSpec& spec) {

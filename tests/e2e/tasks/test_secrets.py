@@ -121,6 +121,7 @@ def test_refusals(lab):
             ("secret create a/b -", "x", "invalid name"),
             (f"config create {'n' * 65} -", "x", "invalid name"),
             ("secret create empty -", "", "larger than 0"),
+            ("secret create --template-driver golang t -", "{{hush", "the template of the secret is wrong; check"),
             ("config create --template-driver golang t -", "{{.Bogus}}", "unknown placeholder {{.Bogus}}"),
             ("config create --template-driver jinja t -", "x", 'must be "golang"'),
             (create("--secret site"), "", "secret not found: site"),
