@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/placement/filter.h"
@@ -59,9 +60,14 @@ bool should_resume(const Round& round, const Service& service, const Slot& slot,
       (task.job_iteration.value_or(0) != service.job_status->iteration.index ||
        std::ranges::any_of(slot.tasks, has_completed)))
     return false;
-  return is_serving(task.status) || !has_replacement(round, slot, [](const Task& other) {
-           return container_runs(other.status);
-         });
+  if (is_serving(task.status)) return true;
+  // Resuming would delete the only record that a step has completed.
+  const auto has_done_it_instead = [&](const Ref<Task>& other) {
+    return is_older(task, *other) && has_done_its_work(*other);
+  };
+  if (std::ranges::any_of(slot.tasks, has_done_it_instead)) return false;
+  return !has_replacement(round, slot,
+                          [](const Task& other) { return container_runs(other.status); });
 }
 
 // The replacements are deleted, so that the newest task of a slot still shows its state.
