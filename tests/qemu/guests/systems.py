@@ -75,9 +75,10 @@ def squash(directory, output):
 
 def pack(architecture, debian, root, output):
     """`root`: a directory."""
+    tomorrow = int(time.time()) + 86_400  # With the date of the flashed system, a board would refuse an older kernel.
     with tempfile.TemporaryDirectory(dir=os.path.dirname(output)) as directory:
         run(f"{ROOT}/toolchains/image/build-system", architecture, debian, squash(root, f"{directory}/root"), output,
-            env={**os.environ, "SOURCE_DATE_EPOCH": str(int(time.time()))})  # so that it is not older than the flashed one
+            env={**os.environ, "SOURCE_DATE_EPOCH": str(tomorrow)})
     return output
 
 
