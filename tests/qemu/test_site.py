@@ -47,7 +47,7 @@ def lab(lab):
     boards = [RaspberryPi(lab, NAMES[0], stick=f"{lab.directory}/stick", has_eth0=True), RaspberryPi(lab, NAMES[1], has_eth0=True)]
     lab.write("laptop/compose.yaml", COMPOSE)
     laptop.sh(f"edgeswarm site create --ssh-key key.pub --floating-addr {ADDRESS}/24 -s shop=compose.yaml -i {image_for(lab, 'aarch64')} "
-              f"shop {' '.join(f'{pi.name}={pi.ip}/24' for pi in boards)}")
+              f"--package none shop {' '.join(f'{pi.name}={pi.ip}/24' for pi in boards)}")
     cards = pathlib.Path(laptop.directory, ".config/edgeswarm/shop-cards")
     lab.stick = make_stick(boards[0].stick, shutil.move(cards / NAMES[0] / "shop.bundle", cards))
     lab.secrets = set()
