@@ -26,9 +26,9 @@ echo "$name" | replace /etc/hostname
 grep -q localhost /etc/hosts || echo '127.0.0.1 localhost' >>/etc/hosts
 { sed '/^127\.0\.1\.1[[:space:]]/d' /etc/hosts; echo "127.0.1.1 $name"; } | replace /etc/hosts
 
-install -d -m 700 /root/.ssh
+install -d -m 700 ~root/.ssh
 for key; do
-  grep -qsxF "$key" /root/.ssh/authorized_keys || printf '\n%s\n' "$key" >>/root/.ssh/authorized_keys
+  grep -qsxF "$key" ~root/.ssh/authorized_keys || printf '\n%s\n' "$key" >>~root/.ssh/authorized_keys
 done
 rm -f /etc/ssh/sshd_config.d/rename_user.conf # a banner about that dialog
 ssh-keygen -A
