@@ -56,7 +56,7 @@ constexpr auto enum_names(UpgradeState) {
 // What the failure of a node says about the new program or system.
 enum class UpgradeFault : uint8_t {
   kBroken = 0,       // It does not work on the node.
-  kInterrupted = 1,  // A power cut or a restart has ended its trial.
+  kInterrupted = 1,  // A power cut, a restart, or a lost leader or network has ended its trial.
   kNotTried = 2,     // The node lacks something else, such as a key or room on its disk.
 };
 constexpr auto enum_names(UpgradeFault) {
