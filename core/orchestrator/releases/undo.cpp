@@ -38,6 +38,7 @@ class ReleaseUndo {
         draft_.remove(old->id);
       undo(name, {});
     }
+    for (const ServiceSpec& spec : release_.services) remove_if_superseded(spec.name);
     if (release_.trial.state == TrialState::kFailed) {
       for (const PrunedService& pruned : std::exchange(release_.trial.pruned, {})) {
         if (const Status restored = restore(pruned); !restored.ok())
@@ -119,6 +120,16 @@ class ReleaseUndo {
       }
       after.rollout = rollout;
     });
+  }
+
+  // The release may name a service again that a replaced release has stopped for its successor.
+  void remove_if_superseded(const std::string& name) {
+    const Ref<Service> service = draft_.service_by_name(name);
+    if (!service || service->stopped_by != StoppedBy::kRelease ||
+        service->rollout->stage == RolloutStage::kRemoving || !has_successor(service->spec))
+      return;
+    std::erase_if(kept_, [&](const Ref<Service>& kept) { return kept->id == service->id; });
+    draft_.remove(service->id);
   }
 
   Status restore(const PrunedService& pruned) {
