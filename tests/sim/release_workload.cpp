@@ -215,6 +215,9 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
 std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t first_container) {
   const StackRelease& release = *newest();
   if (release.phase != ReleasePhase::kSucceeded) return {};
+  // A deploy that changes nothing makes no release, so the plans may be those of earlier files.
+  const bool is_new = release.origin.request_id == std::to_string(request_count_);
+  const StackRelease files = stack_.file();
   const auto is_unchanged = [&](const ServiceSpec& spec) {
     const state::Ref<Service> old = before.service_by_name(spec.name);
     return old && is_same_version(old->spec, spec);
@@ -236,10 +239,13 @@ std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t fi
       return !is_unchanged(other) && !spec.task->container.mounts.empty() &&
              other.task->container.mounts == spec.task->container.mounts;
     };
+    const bool is_orphan =
+        is_new ? release.plans[i].is_orphan
+               : std::ranges::count(files.services, spec.name, &ServiceSpec::name) == 0;
     std::optional<int> expected;
     if (DrawnStack::is_step(spec) && (spec.mode.replicated_job || is_unchanged(spec) ||
                                       std::ranges::any_of(release.services, awaits_it)))
-      expected = release.restored_number == 0 && !release.plans[i].is_orphan ? 1 : 0;
+      expected = release.restored_number == 0 && !is_orphan ? 1 : 0;
     else if (is_unchanged(spec) && std::ranges::none_of(release.services, is_changed_with_its_data))
       expected = 0;
     if (expected && starts != *expected)
