@@ -146,7 +146,7 @@ bool DependencyWatch::has_spec_run(const state::Tables& tables, const Task& task
   if (is_new) {
     known->second =
         std::ranges::any_of(tables.tasks_of_service(task.service_id), [&](const auto& other) {
-          // After a reboot, a task that waits to start again has no container ID.
+          // A task that waits to start again has no container ID if no leader has seen it run.
           return (!other->status.container.container_id.empty() ||
                   other->status.state == TaskState::kRunning) &&
                  other->spec == task.spec;

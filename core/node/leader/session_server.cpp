@@ -31,6 +31,11 @@ void add_hash(wire::SessionInfo& info) {
 // state is older than the one before it, and repeating a state does not make it newer.
 TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall) {
   TaskStatus seen = orchestrator::status_to_record(task, reported);
+  // After a power cut, a node may not know that the task has run, and so may have written data.
+  if (const ContainerStatus& logged = task.status.container; !logged.container_id.empty()) {
+    if (seen.container.container_id.empty()) seen.container.container_id = logged.container_id;
+    if (logged.has_kept_volumes) seen.container.has_kept_volumes = true;
+  }
   if (seen.container.storage == Storage::kUnknown)
     seen.container.storage = task.status.container.storage;
   const WallTime before = task.status.timestamp;
