@@ -80,7 +80,11 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
   }
   if (!has_sender(draft, order)) return fail("no manager has the bundle any more");
   if (draft.cluster()->reboot.is_running()) return upgrade;
-  if (report.state != UpgradeState::kRunning && may_restart(draft, liveness, *node))
+  // A node that has lost its turn while it was down may be back, and still on trial.
+  const bool is_any_on_trial =
+      next_node(draft, liveness, order, leader)->description.upgrade.state ==
+      UpgradeState::kRunning;
+  if (!is_any_on_trial && may_restart(draft, liveness, *node))
     upgrade.source = choose_source(draft, liveness, order, source);
   return upgrade;
 }
