@@ -89,6 +89,13 @@ std::optional<std::string> TaskController::wait_for_data(const LocalTask& local)
            anonymous->name + "` on this node";
   if (const BindSource* const lost = volumes_.paths().lost_source(local))
     return "waiting for " + lost->path + ", which is missing; is its disk connected?";
+  // A full or slow disk may not have saved that the task has stopped, and that its volume has moved.
+  if (is_offline() && !volumes_.assignments() && volumes_.is_listed()) {
+    for (const std::string& volume : local.volumes) {
+      if (volumes_.find_volume(volume) == nullptr)
+        return "waiting for a leader, because this node does not have volume " + volume;
+    }
+  }
   return std::nullopt;
 }
 
