@@ -19,8 +19,11 @@ namespace {
 // The next board is tried beside one that is silent for this long, as in RFC 8305 §5. Above the
 // time that a board needs if the login is open, so that usually only one is asked.
 constexpr int64_t kNextBoardDelayMs = 400;
-// For a board that may be a manager, when a worker has answered.
-constexpr int64_t kManagerTimeoutMs = 1'800;
+// For the other boards, when a manager has answered at the first contact.
+constexpr int64_t kOtherBoardTimeoutMs = 1'800;
+// For a board that may be a manager, when only workers have answered. It covers a new login to a
+// busy board.
+constexpr int64_t kManagerTimeoutMs = 5'000;
 // While no board has answered. Above ssh's ConnectTimeout, whose message says more.
 constexpr int64_t kAnyBoardTimeoutMs = 12'000;
 constexpr int64_t kPasswordTimeoutMs = 120'000;  // for the only board
@@ -45,11 +48,8 @@ class ManagerSearch {
     PendingConnection connection;
   };
 
-  int64_t deadline_ms(const Attempt& attempt) const {
-    return attempt.start_ms + (!answers_.empty()        ? kManagerTimeoutMs
-                               : endpoints_.size() == 1 ? kPasswordTimeoutMs
-                                                        : kAnyBoardTimeoutMs);
-  }
+  int64_t timeout_ms() const;
+  int64_t deadline_ms(const Attempt& attempt) const { return attempt.start_ms + timeout_ms(); }
   // When the next board is due; INT64_MAX if there is none.
   int64_t next_start_ms() const;
   void start_next();
@@ -66,6 +66,13 @@ class ManagerSearch {
   bool has_manager_ = false;
   std::vector<std::string> reasons_;
 };
+
+int64_t ManagerSearch::timeout_ms() const {
+  if (answers_.empty()) return endpoints_.size() == 1 ? kPasswordTimeoutMs : kAnyBoardTimeoutMs;
+  const auto is_manager = [](const auto& answer) { return answer.second.is_manager; };
+  const bool has_choice = asks_all_ && std::ranges::any_of(answers_, is_manager);
+  return has_choice ? kOtherBoardTimeoutMs : kManagerTimeoutMs;
+}
 
 int64_t ManagerSearch::next_start_ms() const {
   if (started_count_ == endpoints_.size()) return INT64_MAX;

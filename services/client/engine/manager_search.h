@@ -18,7 +18,7 @@ struct SelectedBoard {
 
 // Returns the first board of a stored context that answers and that its ClusterPin admits, or else the
 // first that answers at all. Saves what it has learned. With several boards, ssh asks no questions.
-// Once any board has answered, none is awaited for more than 2 s. Errors: kUnavailable, with the
+// Once any board has answered, none is awaited for more than 5 s. Errors: kUnavailable, with the
 // reason of each board; those of Contexts.
 Result<SelectedBoard> find_manager(const std::string& context);
 

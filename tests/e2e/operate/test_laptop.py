@@ -257,8 +257,18 @@ def test_docker_name(lab, laptop):
 
 
 def open_login(laptop, board):
-    """On a busy machine, a new login takes longer than a context waits when a worker has answered."""
+    """On a busy machine, a new login can take longer than a context waits when a worker has answered."""
     laptop.sh(f"edgeswarm -H ssh://pi@{board} version")
+
+
+def test_context_awaits_a_slow_manager(lab, laptop):
+    """A worker answers at once, and the login to the manager takes over two seconds, as on a busy board."""
+    open_login(laptop, "pi-2")
+    laptop.sh("mkdir slow; edgeswarm context create slow ssh://pi@pi-2 ssh://pi@pi-3")
+    ssh = laptop.sh("command -v ssh")
+    os.chmod(lab.write("laptop/slow/ssh", f'#!/bin/sh\ncase "$*" in *pi-2*) sleep 2.2 ;; esac\nexec {ssh} "$@"\n'), 0o755)
+    assert nodes(laptop, "PATH=$PWD/slow:$PATH edgeswarm -c slow") == CLUSTER
+    laptop.sh("edgeswarm context rm slow")
 
 
 def test_context_prefers_a_manager(laptop):
