@@ -23,6 +23,23 @@ bool may_have_remains(const LocalTask& local) {
          (local.status.restarts.local_count > 0 && !is_terminal(local.status.state));
 }
 
+// Names a volume, or a directory that would tie the task, which a start would create. Only a leader
+// knows whether it has held data: its disk may be absent, or it may have moved while this node could
+// not save that the task has stopped.
+std::optional<std::string> missing_data_of(const NodeVolumes& volumes, const LocalTask& local) {
+  for (const std::string& volume : local.volumes) {
+    if (volumes.is_listed() && volumes.find_volume(volume) == nullptr) return "volume " + volume;
+  }
+  if (local.task.slot == 0 || has_shared_binds(*local.task.spec)) return std::nullopt;
+  for (const BindSource& source : local.bind_sources) {
+    const HostPath* const found = find_path(volumes.paths().found(), source.path);
+    if (source.is_written && found != nullptr && found->kind == HostPathKind::kMissing &&
+        !is_created_again(*local.task.spec, found))
+      return source.path;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 void TaskController::reconcile(WallTime wall, LocalTask& local) {
@@ -89,12 +106,9 @@ std::optional<std::string> TaskController::wait_for_data(const LocalTask& local)
            anonymous->name + "` on this node";
   if (const BindSource* const lost = volumes_.paths().lost_source(local))
     return "waiting for " + lost->path + ", which is missing; is its disk connected?";
-  // A full or slow disk may not have saved that the task has stopped, and that its volume has moved.
-  if (is_offline() && !volumes_.assignments() && volumes_.is_listed()) {
-    for (const std::string& volume : local.volumes) {
-      if (volumes_.find_volume(volume) == nullptr)
-        return "waiting for a leader, because this node does not have volume " + volume;
-    }
+  if (is_offline() && !volumes_.assignments()) {
+    if (const auto missing = missing_data_of(volumes_, local))
+      return "waiting for a leader, because this node does not have " + *missing;
   }
   return std::nullopt;
 }

@@ -74,3 +74,4 @@ def test_reboot_without_a_leader(lab):
     reboot(lab["w1"])
     wait_directories(lab["w1"])
     wait_for("the task", lambda: lab["w1"].get("/containers/json"))
+    wait_directories(lab["w1"])  # The other tasks have had their turn by now.
