@@ -27,8 +27,9 @@ void add_hash(wire::SessionInfo& info) {
   info.time_floor = time_floor;
 }
 
-// Corrects the time in a node's report about its task. A board's clock may start in 1970, but no
-// state is older than the one before it, and repeating a state does not make it newer.
+// Completes a node's report about its task from the log, and corrects its time. A board's clock may
+// start in 1970, but no state is older than the one before it, and repeating a state does not make
+// it newer.
 TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall) {
   TaskStatus seen = orchestrator::status_to_record(task, reported);
   // After a power cut, a node may not know that the task has run, and so may have written data.
