@@ -264,7 +264,7 @@ def open_login(laptop, board):
 def test_context_awaits_a_slow_manager(lab, laptop):
     """A worker answers at once, and the login to the manager takes over two seconds, as on a busy board."""
     open_login(laptop, "pi-2")
-    laptop.sh("mkdir slow; edgeswarm context create slow ssh://pi@pi-2 ssh://pi@pi-3")
+    laptop.sh("mkdir slow; edgeswarm context create slow ssh://pi@pi-2 ssh://root@pi-3")
     ssh = laptop.sh("command -v ssh")
     os.chmod(lab.write("laptop/slow/ssh", f'#!/bin/sh\ncase "$*" in *pi-2*) sleep 2.2 ;; esac\nexec {ssh} "$@"\n'), 0o755)
     assert nodes(laptop, "PATH=$PWD/slow:$PATH edgeswarm -c slow") == CLUSTER
