@@ -52,7 +52,6 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
     case ContainerPhase::kNone:
       if (shutdown_ != ShutdownPhase::kNone) break;
       local.container = ContainerPhase::kPreparing;
-      local.is_stopped_by_shutdown = false;
       local.status.wait = {};
       local.status.reason = TaskReason::kNone;
       if (is_interrupted(local.status)) local.status.message = "restarting";
@@ -184,6 +183,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
     local.network_owner = {owner->task.id, owner->status.container.pid};
     save(local);  // The owner may end while no daemon runs.
   }
+  if (std::exchange(local.is_stopped_by_shutdown, false)) save(local);
   effects_.push_back(StartContainer{std::move(config).value()});
 }
 
@@ -292,7 +292,8 @@ bool TaskController::interrupt_for_shutdown(WallTime wall, LocalTask& local) {
   health_.forget(local.task.id);
   interrupt(wall, local, "stopped because the node shuts down");
   local.status.reason = TaskReason::kNodeShutdown;
-  save(local);  // a daemon that starts before the reboot finds the exit, too
+  local.is_stopped_by_shutdown = true;
+  save(local);
   return true;
 }
 
@@ -408,6 +409,7 @@ void TaskController::set_shutdown(ShutdownPhase phase) {
   for (auto& [id, local] : tasks_.assigned) {
     if (!owns_process(local.container) || local.container == ContainerPhase::kStopping) continue;
     local.is_stopped_by_shutdown = true;
+    save(local);
     stop_container(local);
   }
 }
@@ -493,7 +495,10 @@ void TaskController::stop_unclaimed(const std::set<TaskId>& except) {
 }
 
 void TaskController::save(const LocalTask& local) {
-  const TaskRecord record{local.task, local.status, local.devices.fingerprint, local.network_owner};
+  TaskRecord record{local.task, local.status, local.devices.fingerprint, local.network_owner};
+  // The runtime shows a container's exit to each new daemon, until another container has started.
+  if (local.is_stopped_by_shutdown && !is_terminal(local.status.state))
+    record.status.reason = TaskReason::kNodeShutdown;
   effects_.push_back(SaveTask{local.task.id, wire::encode(record)});
   network_.save_all(effects_);
 }
