@@ -35,6 +35,10 @@ struct RebootedTree : MirroredTree {
 
   void copy_files(bool to_new_card) {
     REQUIRE(std::system(("cp -a " + source + " " + source + ".new").c_str()) == 0);
+    // The cp of BusyBox, which the emulated boards have, keeps only whole seconds.
+    for (const char* const path : {"/table", ""})
+      std::filesystem::last_write_time(source + ".new" + path,
+                                       std::filesystem::last_write_time(source + path));
     source += ".new";
     origin.data_born_at = WallTime{2};
     if (to_new_card) origin.store_born_at = WallTime{2};
