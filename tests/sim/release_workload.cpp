@@ -322,7 +322,8 @@ std::string ReleaseWorkload::finish(int count) {
     const state::Tables before = *cluster_.tables();
     const state::Ref<StackRelease> last = newest();
     const size_t first_container = containers_.size();
-    bool is_calm = last->phase == ReleasePhase::kSucceeded;
+    bool is_calm =
+        last->phase == ReleasePhase::kSucceeded && !before.cluster()->reboot.is_running();
     for (const state::Ref<Service>& service : drawn_services(before)) {
       // A task that has failed over returns to its board at some time.
       const auto is_away = [](const auto& task) {
