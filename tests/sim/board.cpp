@@ -346,13 +346,12 @@ void Board::stop_member() {
   wake_at_ = kNever;
   if (!driver_) return;
   fetcher_->stop();
-  // Destroy both later, the driver first: the caller may be inside one of their callbacks.
-  struct Dying {
-    std::shared_ptr<ImageFetcher> fetcher;
-    std::shared_ptr<driver::Driver> driver;
-  };
-  world_.schedule.after(
-      {}, [dying = Dying{std::exchange(fetcher_, nullptr), std::exchange(driver_, nullptr)}] {});
+  // Both are destroyed later, because the caller may be inside one of their callbacks.
+  stopped_.push_back({std::exchange(fetcher_, nullptr), std::exchange(driver_, nullptr)});
+  world_.schedule.after({}, [this] {
+    const StoppedMember oldest = std::move(stopped_.front());  // Its destructor runs callbacks.
+    stopped_.erase(stopped_.begin());
+  });
 }
 
 void Board::power_off() {

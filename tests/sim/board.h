@@ -271,6 +271,12 @@ class Board : private ports::Transport,
   std::shared_ptr<bool> exists_ = std::make_shared<bool>(true);
   std::shared_ptr<ImageFetcher> fetcher_;  // outlives the driver
   std::shared_ptr<driver::Driver> driver_;
+  struct StoppedMember {
+    std::shared_ptr<ImageFetcher> fetcher;
+    std::shared_ptr<driver::Driver> driver;
+  };
+  // A driver's destructor uses the ports above, so a stopped one must not outlive the board.
+  std::vector<StoppedMember> stopped_;
 };
 
 }  // namespace es::sim
