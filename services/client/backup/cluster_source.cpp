@@ -128,8 +128,8 @@ Status ClusterImages::copy_images_of(const Node& node, NodeId source,
     ES_TRY(const std::string error, copy_archive(source, target, part, std::move(digests)));
     if (!error.empty()) {
       if (source == node.id)
-        console_.err("Cannot read the images of " + one_line(part.hostname) + ": " +
-                     one_line(error) + "\n");
+        console_.warn("Cannot read the images of " + one_line(part.hostname) + ": " +
+                      one_line(error) + "\n");
       break;
     }
     copied_images_.insert(keys.begin(), keys.end());

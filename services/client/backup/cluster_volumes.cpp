@@ -50,7 +50,7 @@ Status ClusterVolumes::copy_all(bool with_binds) {
           copy->exists() || copy->is_missing() || !copy->promoted_from.empty();
       if (copy->state != state || !has_had_data || copy->is_old_copy()) continue;
       if (copy->is_host_path() || (copy->has_options && !with_binds))
-        console_.err(skipped_volume_text(console_, part_for({copy})));
+        console_.warn(skipped_volume_text(console_, part_for({copy})));
       else
         copies.push_back(copy);
     }
@@ -118,7 +118,7 @@ Status ClusterVolumes::copy_group(const Copies& group) {
     SavedVolume saved = whole.volumes[i];
     saved.labels = volume->labels;
     if (saved.is_bind && !volume->is_bind())
-      console_.err(skipped_volume_text(console_, part_for({group[i]})));
+      console_.warn(skipped_volume_text(console_, part_for({group[i]})));
     else
       part.add_volume(std::move(saved));
   }

@@ -193,7 +193,7 @@ Status DirectoryCopy::copy_volumes() {
     if (volume.options.empty())
       copies.push_back(copy);
     else
-      console_.err(skipped_volume_text(console_, part_of(PartKind::kVolumes, volume.name)));
+      console_.warn(skipped_volume_text(console_, part_of(PartKind::kVolumes, volume.name)));
   }
   for (const auto& group : state::backup_groups(tables_, copies)) {
     Part part{PartKind::kVolumes, "", group.front()->node_id, group.front()->hostname,

@@ -96,7 +96,7 @@ class Restorer {
   EngineClient engine() const { return EngineClient(endpoint_); }
   void say(const std::string& text) const { console_.out(paragraph(console_, text)); }
   void warn(const std::string& text) const {
-    console_.err(paragraph(console_, "WARNING: " + text));
+    console_.warn(paragraph(console_, "WARNING: " + text));
   }
   Result<http::Response> upload(http::ClientRequest request, layers::ByteSource& body);
   Status await_survivors();

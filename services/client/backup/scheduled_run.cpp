@@ -79,7 +79,7 @@ class ScheduledRun {
   Status make(BackupRun& run) {
     ES_CHECK(receive_base());  // no volume is read unless the disk is there
     run.storage_warning = one_line(shortened(storage_warning_, kMaxRunTextBytes / 2));
-    if (!storage_warning_.empty()) console_.err("WARNING: " + run.storage_warning + "\n");
+    if (!storage_warning_.empty()) console_.warn("WARNING: " + run.storage_warning + "\n");
     ES_TRY(const std::string header, send_backup(run.size_bytes));
     const auto parts = verify_stored(header);
     if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
@@ -187,6 +187,7 @@ int run_scheduled_backup() {
   BackupRun run;
   Console console = system_console();
   console.is_terminal = false;
+  console.colours_err = false;
   console.err = [&run](std::string_view line) {
     if (run.warnings.size() + line.size() <= kMaxRunTextBytes) run.warnings += line;
   };

@@ -145,7 +145,7 @@ Status exchange_volumes(const Console& console, const std::string& endpoint,
     return prefixed("the data is in volume " + joined_with(imported, ", ") + ", but: ",
                     begun.error());
   for (const Json& warning : value_at(*begun, "/Warnings"))
-    console.err(paragraph(console, "WARNING: " + text_of(warning) + "."));
+    console.warn(paragraph(console, "WARNING: " + text_of(warning) + "."));
   console.err("Stopping its tasks. The restore goes on after Ctrl-C.\n");
   std::string kept;
   for (const auto& [name, replacement] : replacements) {

@@ -45,8 +45,8 @@ std::vector<NodeId> remove_dead_nodes(const Console& console, EngineClient& engi
       removed = remove_if_down(console, engine, node.to_string());
     if (removed.ok()) continue;
     kept.push_back(node);
-    console.err("WARNING: node " + node.to_string() +
-                " stays: " + one_line(removed.error().message) + "\n");
+    console.warn("WARNING: node " + node.to_string() +
+                 " stays: " + one_line(removed.error().message) + "\n");
   }
   return kept;
 }

@@ -514,7 +514,7 @@ Status Installer::run() {
   if (info.ok()) ES_CHECK(check_base(*info));
   if (!info.ok() || !flag_at(*info, "/Swarm/ControlAvailable") || options_.is_local) {
     if (manifest_.has_settings())
-      console_.err("WARNING: for its URLs, window and nodes, apply the bundle on a manager\n");
+      console_.warn("WARNING: for its URLs, window and nodes, apply the bundle on a manager\n");
   } else if (!options_.is_first) {
     ES_CHECK(apply_settings(console_, engine_, bundle_, options_.reapply));
   }

@@ -40,7 +40,7 @@ void warn_of_old_program(const Console& console, const es::bundle::Manifest& man
   for (const es::bundle::Part& part : manifest.parts) {
     if (part.kind != es::bundle::PartKind::kProgram || part.version.empty()) continue;
     const Status fits = check_least_version(manifest, "its program", part.version);
-    if (!fits.ok()) return console.err("WARNING: " + fits.error().message + "\n");
+    if (!fits.ok()) return console.warn("WARNING: " + fits.error().message + "\n");
   }
 }
 

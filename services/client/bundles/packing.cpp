@@ -91,7 +91,7 @@ Labels logins_to_seal(const Console& console, const std::string& stack,
   Labels logins = logins_for(console, objects);
   std::erase_if(logins, [](const auto& one) { return one.second.empty(); });
   if (logins.empty())
-    console.err("WARNING: no image of stack " + stack + " has a login; see `edgeswarm login`\n");
+    console.warn("WARNING: no image of stack " + stack + " has a login; see `edgeswarm login`\n");
   return logins;
 }
 
@@ -222,9 +222,9 @@ static Status pack_stack(const Console& console, const std::string& name,
       if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
       contents.push_back(std::move(*image));
       if (options.is_sealed)
-        console.err(one_line("WARNING: " + one.location + one.name +
-                             " is so large that it travels as an image, which is not sealed") +
-                    "\n");
+        console.warn(one_line("WARNING: " + one.location + one.name +
+                              " is so large that it travels as an image, which is not sealed") +
+                     "\n");
     }
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;
@@ -278,9 +278,9 @@ Status check_images_of_stacks(const Console& console, const std::vector<Content>
       for (const Json& name : json::member(service.spec, compose::kBuiltImagesMember))
         *is_there = *is_there || has_image(contents, text_of(name)).value_or(false);
       if (*is_there) continue;
-      console.err(one_line("WARNING: " + service.location + "the bundle does not contain " + image +
-                           ", so the nodes must have it already, or reach its registry") +
-                  "\n");
+      console.warn(one_line("WARNING: " + service.location + "the bundle does not contain " +
+                            image + ", so the nodes must have it already, or reach its registry") +
+                   "\n");
     }
   }
   return {};

@@ -82,7 +82,7 @@ Status apply_alerts(const Console& console, EngineClient& engine, const BundleFi
     ES_TRY(const Json response,
            engine.post("/edgeswarm/v1/bundles/" + file.header().manifest.name + "/alerts", alerts));
     for (const Json& warning : value_at(response, "/Warnings"))
-      console.err("WARNING: " + one_line(text_of(warning)) + "\n");
+      console.warn("WARNING: " + one_line(text_of(warning)) + "\n");
   }
   return {};
 }

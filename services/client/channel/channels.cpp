@@ -105,7 +105,7 @@ Result<int> check_channels(const Console& console, const ChannelOptions& options
   int exit_code = kExitSuccess;
   const auto note = [&](const std::string& subject, const Status& status) {
     if (status.ok()) return;
-    console.err("edgeswarm: " + one_line(subject + status.error().message) + "\n");
+    console.error("edgeswarm: " + one_line(subject + status.error().message) + "\n");
     exit_code = exit_code_of(status.error());
   };
   note("key list: ", polled);
@@ -152,7 +152,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   if (code.ok() && *code == kExitInterrupted) return code;
   const Status sent = upload_report(options, run_directory(options), UploadTime::kAfterChannels);
   if (sent.ok() || (!code.ok() && code.error().code != Errc::kNotFound)) return code;
-  console.err("edgeswarm: " + one_line(sent.error().message) + "\n");
+  console.error("edgeswarm: " + one_line(sent.error().message) + "\n");
   return kExitFailure;
 }
 

@@ -61,15 +61,15 @@ int unknown_command(const Console& console, std::string given,
     hint = ": " + hint;
   else if (const std::string similar = similar_command(given); !similar.empty())
     hint = "; did you mean `edgeswarm " + similar + "`?";
-  console.err("edgeswarm: unknown command \"" + one_line(given) + "\"" + hint +
-              "\nRun `edgeswarm " + (is_group(first) ? first + " " : "") +
+  console.error("edgeswarm: unknown command \"" + one_line(given) + "\"" + hint + "\n");
+  console.err("Run `edgeswarm " + (is_group(first) ? first + " " : "") +
               "--help` for a list of commands.\n");
   return kExitUsage;
 }
 
 int global_usage_error(const Console& console, const std::string& message) {
-  console.err("edgeswarm: " + one_line(message) +
-              "\nRun `edgeswarm --help` for more information.\n");
+  console.error("edgeswarm: " + one_line(message) + "\n");
+  console.err("Run `edgeswarm --help` for more information.\n");
   return kExitUsage;
 }
 
@@ -92,7 +92,7 @@ int run_command(const Command& command, std::vector<std::string> words, const st
   }
   const Result<int> code = command.run(call);
   if (code.ok()) return *code;
-  console.err("edgeswarm: " + one_line(code.error().message) + "\n");
+  console.error("edgeswarm: " + one_line(code.error().message) + "\n");
   return exit_code_of(code.error());
 }
 

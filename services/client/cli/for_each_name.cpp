@@ -10,7 +10,7 @@ int for_each_name(const Console& console, const std::vector<std::string>& names,
   for (const std::string& name : names) {
     const Status status = action(name);
     if (status.ok()) continue;
-    console.err("edgeswarm: " + one_line(status.error().message) + "\n");
+    console.error("edgeswarm: " + one_line(status.error().message) + "\n");
     code = kExitFailure;
   }
   return code;

@@ -58,7 +58,7 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, Shu
   config::Settings settings;
   if (!config_path.empty()) {
     if (const auto read = config::apply_config_file(config_path, settings); !read.ok())
-      call.console.err("edgeswarm: " + one_line(read.error().message) + "\n");
+      call.console.error("edgeswarm: " + one_line(read.error().message) + "\n");
   }
   call.endpoint = configured_endpoint(call.endpoint, settings);
   EngineClient engine(call.endpoint);
@@ -81,7 +81,8 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, Shu
   if (!by_daemon.ok() && !os::DirectoryReader(runtime::tasks_directory(options)))
     return by_daemon.error();
   // Also after a success: a locked daemon stops nothing.
-  if (!by_daemon.ok()) call.console.err("edgeswarm: " + one_line(by_daemon.error().message) + "\n");
+  if (!by_daemon.ok())
+    call.console.error("edgeswarm: " + one_line(by_daemon.error().message) + "\n");
   ES_TRY(const size_t stopped, runtime::stop_containers(options));
   call.console.out(stopped == 0 ? "The tasks of this node have stopped.\n"
                                 : "The tasks of this node were stopped without the daemon.\n");

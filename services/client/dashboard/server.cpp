@@ -227,7 +227,7 @@ Status serve_dashboard(const Console& console, const std::string& endpoint,
   console.out("http://" + host + "/" + token + "/\n");
   console.err("Open this address in a browser. Press Ctrl-C to stop.\n");
   if (!is_loopback)
-    console.err(
+    console.warn(
         "WARNING: the page is not encrypted: whoever sees its traffic can read the logs.\n");
   loop.run();  // until a signal ends the process; there is nothing to save
   return {};

@@ -33,7 +33,7 @@ UpdateResult parse_update_result(const Json& response, std::string id) {
 }
 
 void print_warnings(const Console& console, const UpdateResult& changed) {
-  for (const std::string& warning : changed.warnings) console.err(one_line(warning) + "\n");
+  for (const std::string& warning : changed.warnings) console.warn(one_line(warning) + "\n");
 }
 
 Result<UpdateResult> update_object(

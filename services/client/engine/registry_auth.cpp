@@ -125,8 +125,8 @@ std::string registry_auth_for(const Console& console, const std::string& image) 
   if (!name.ok()) return {};
   const Result<RegistryLogin> login = stored_login(name->registry);
   if (!login.ok())
-    console.err(one_line("no login is sent for " + name->registry + ": " + login.error().message) +
-                "\n");
+    console.warn(one_line("no login is sent for " + name->registry + ": " + login.error().message) +
+                 "\n");
   if (!login.ok() || login->empty()) return {};
   std::string encoded = base64(json::print({{"username", login->user},
                                             {"password", login->password},
@@ -146,9 +146,9 @@ bool ImageOptions::apply(const Console& console, EngineClient& engine, Json& spe
   if (!found.ok()) {
     // If the daemon is unreachable, the next request reports that.
     if (found.error().code != Errc::kUnsupported && engine.get("/version").ok())
-      console.err(one_line("cannot look up " + image +
-                           ", so each node will search for it: " + found.error().message) +
-                  "\n");
+      console.warn(one_line("cannot look up " + image +
+                            ", so each node will search for it: " + found.error().message) +
+                   "\n");
     return false;
   }
   if (image.find('@') == image.npos)

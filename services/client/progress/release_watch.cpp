@@ -47,13 +47,15 @@ class ReleaseWatcher {
     }
     for (const std::string& note : notes_) console_.out(one_line(note) + "\n");
     for (const auto& [name, service] : progress_.services) {
-      if (!service.warning.empty()) console_.err(one_line(service.warning) + "\n");
+      if (!service.warning.empty()) console_.warn(one_line(service.warning) + "\n");
     }
     if (progress_.trial == TrialState::kRunning)
       console_.out(std::string("The release is on trial for ten minutes; a crash loop ") +
                    (progress_.is_first ? "fails it.\n" : "takes it back.\n"));
-    if (progress_.phase == ReleasePhase::kFailed || progress_.phase == ReleasePhase::kRollingBack)
-      console_.err("edgeswarm: " + one_line(progress_.cause) + "\n" + output_.value_or(""));
+    if (progress_.phase == ReleasePhase::kFailed || progress_.phase == ReleasePhase::kRollingBack) {
+      console_.error("edgeswarm: " + one_line(progress_.cause) + "\n");
+      console_.err(output_.value_or(""));
+    }
     return *outcome_;
   }
 

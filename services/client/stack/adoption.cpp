@@ -98,7 +98,7 @@ class Adoption {
       created[name] = name;
     }
     if (!containers_.empty())
-      console_.err(
+      console_.warn(
           "WARNING: Docker may start the stopped containers again, on the same directories; when "
           "the stack works, remove them with `docker compose down`\n");
     else

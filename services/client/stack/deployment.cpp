@@ -65,7 +65,7 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
           one.location +
           "it has a secret key of edgeswarm, and a config is not secret; remove it from the stack");
   }
-  for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
+  for (const std::string& warning : project.warnings) console.warn(one_line(warning) + "\n");
   return objects;
 }
 
@@ -109,7 +109,7 @@ Result<schema::ReleaseResponse> post_release(const Console& console, EngineClien
                  Reason::kInterrupted};
   ES_TRY(auto response, read_as<schema::ReleaseResponse>(sent));
   for (const std::string& line : response.lines) console.out(one_line(line) + "\n");
-  for (const std::string& warning : response.warnings) console.err(one_line(warning) + "\n");
+  for (const std::string& warning : response.warnings) console.warn(one_line(warning) + "\n");
   return response;
 }
 

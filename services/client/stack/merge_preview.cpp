@@ -59,7 +59,7 @@ Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engin
 void describe_merge(const Console& console, EngineClient& engine, Merge& merge) {
   const std::string& name = merge.source.name;
   const auto warn = [&](const std::string& text) {
-    if (merge.warnings.insert(text).second) console.err("WARNING: " + one_line(text) + "\n");
+    if (merge.warnings.insert(text).second) console.warn("WARNING: " + one_line(text) + "\n");
   };
   for (const schema::VolumeOverview& copy : merge.copies) {
     const auto preview = ask_node(engine, copy, merge.source.spec);

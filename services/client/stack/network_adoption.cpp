@@ -107,7 +107,7 @@ void warn_of_neighbours(const Console& console, const std::set<std::string>& net
       lines += "  " + one_line(docker_name_of(other) + ", in " + joined_with(shared, ", ")) + "\n";
   }
   if (lines.empty()) return;
-  console.err(
+  console.warn(
       "WARNING: these containers stay under Docker, so they will no longer reach the\n"
       "project, and the project will no longer reach them:\n" +
       lines + "Adopt their projects too, or use published ports at the board's address.\n");

@@ -41,7 +41,7 @@ size_t warn_of_incomplete_parts(const Console& console,
   size_t count = 0;
   for (const backup::ListedPart& listed : parts) {
     if (listed.end.is_sound()) continue;
-    console.err(backup::paragraph(console, "WARNING: " + backup::incomplete_text(listed)));
+    console.warn(backup::paragraph(console, "WARNING: " + backup::incomplete_text(listed)));
     ++count;
   }
   return count;

@@ -46,7 +46,7 @@ std::string backup_schedule_text(const schema::BackupOverview& backup, WallTime 
 Result<int> show_backups(const Console& console, const schema::BackupOverview& backup) {
   console.out(backup_schedule_text(backup, console.now()));
   for (const std::string_view warning : split_nonempty(backup.warnings, '\n'))
-    console.err(backup::paragraph(console, std::string(warning)));
+    console.warn(backup::paragraph(console, std::string(warning)));
   if (!backup.error.empty())
     return unavailable("the last backup has failed: " + backup.error +
                        "; `edgeswarm backup run` tries again");

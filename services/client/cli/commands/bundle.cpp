@@ -46,7 +46,7 @@ Result<config::Settings> settings_in(const Console& console, const std::string& 
   if (path.empty()) return settings;
   ES_TRY(const auto problems, config::apply_config_file(path, settings));
   for (const config::ConfigError& problem : problems)
-    console.err("WARNING: " + one_line(path + ": " + problem.message) + "\n");
+    console.warn("WARNING: " + one_line(path + ": " + problem.message) + "\n");
   return settings;
 }
 
@@ -98,7 +98,7 @@ struct SiteFlags {
 
   void warn_if_unsealed(const Console& console, const bundles::StackOptions& stacks) const {
     if (recipient.name.empty() || stacks.is_sealed || stacks.files.empty()) return;
-    console.err("WARNING: anybody can read the stacks; to seal them, use --site SITE.pub\n");
+    console.warn("WARNING: anybody can read the stacks; to seal them, use --site SITE.pub\n");
   }
 };
 
@@ -140,11 +140,11 @@ Status check_site_changes(const Console& console, const bundle::Manifest& manife
                           bool has_stacks) {
   ES_CHECK(bundles::check_settings(manifest));
   if (manifest.prunes && !has_stacks)
-    console.err("WARNING: a bundle without stacks removes none, even with --prune\n");
+    console.warn("WARNING: a bundle without stacks removes none, even with --prune\n");
   for (const std::string& text : manifest.urls) {
     ES_TRY(const registry::Url url, registry::Url::parse(text));
     if (!url.user_info.empty())
-      console.err("WARNING: whoever gets this file can read the password for " + url.host + "\n");
+      console.warn("WARNING: whoever gets this file can read the password for " + url.host + "\n");
   }
   return {};
 }
@@ -381,10 +381,10 @@ Result<int> bundle_inspect(Call& call) {
   const bundle::Trust trust = upgrade::read_trust(*settings, settings->data_dir);
   const auto accepted = trust.check(file.header().signer, file.header().manifest.key_list.text);
   if (!accepted.ok())
-    call.console.err("WARNING: " +
-                     one_line(trust.root_key.empty() ? config + " does not trust this key"
-                                                     : paths[0] + " " + accepted.error().message) +
-                     "\n");
+    call.console.warn("WARNING: " +
+                      one_line(trust.root_key.empty() ? config + " does not trust this key"
+                                                      : paths[0] + " " + accepted.error().message) +
+                      "\n");
   return kExitSuccess;
 }
 

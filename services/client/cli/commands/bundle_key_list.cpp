@@ -70,7 +70,8 @@ Result<int> bundle_key_list(Call& call) {
   const bundle::KeyList list = bundle::sign_key_list(version, std::move(keys), root_key);
   ES_CHECK(os::write_file_atomically(paths[0], list.text + "\n", 0644));
   if (last->version != 0 && last->root_key != list.root_key)
-    call.console.err("WARNING: the last list had another root key, whose boards refuse this one\n");
+    call.console.warn(
+        "WARNING: the last list had another root key, whose boards refuse this one\n");
   call.console.out("Signed key list " + std::to_string(version) +
                    ". Put it into each bundle with --key-list.\n"
                    "Repeat --url and --window there, or sites return to those of their cards.\n"

@@ -52,7 +52,7 @@ Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
 void warn_of_overriding_variables(const Console& console) {
   for (const char* name : {"EDGESWARM_HOST", "EDGESWARM_CONTEXT"}) {
     if (const char* value = std::getenv(name); value != nullptr && *value != '\0')
-      return console.err("WARNING: $" + std::string(name) + " overrides the current context\n");
+      return console.warn("WARNING: $" + std::string(name) + " overrides the current context\n");
   }
 }
 

@@ -40,7 +40,7 @@ Result<int> check_boards(Call& call, const std::string& path, DoctorMode mode) {
     const std::string url = one_line(endpoint_url(endpoint));
     call.console.out(url + "\n");
     const Result<int> code = check();
-    if (!code.ok()) call.console.err("edgeswarm: " + one_line(code.error().message) + "\n");
+    if (!code.ok()) call.console.error("edgeswarm: " + one_line(code.error().message) + "\n");
     if (!code.ok() || *code != kExitSuccess) failed.push_back(url);
     call.console.out("\n");
   }

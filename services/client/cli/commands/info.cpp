@@ -115,7 +115,7 @@ Result<int> info(Call& call) {
                    host_lines(document) + board_lines(value_at(document, "/Board")));
   for (const Json& warning : value_at(document, "/Warnings")) {
     const std::string text = one_line(text_of(warning));
-    call.console.err((text.starts_with("WARNING") ? "" : "WARNING: ") + text + "\n");
+    call.console.warn((text.starts_with("WARNING") ? "" : "WARNING: ") + text + "\n");
   }
   return kExitSuccess;
 }

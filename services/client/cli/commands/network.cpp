@@ -61,7 +61,7 @@ Result<int> network_create(Call& call) {
   EngineClient engine(call.endpoint);
   ES_TRY(const Json response, engine.post("/networks/create", body));
   if (const std::string warning = text_at(response, "/Warning"); !warning.empty())
-    call.console.err(one_line(warning) + "\n");
+    call.console.warn(one_line(warning) + "\n");
   call.console.out(text_at(response, "/Id") + "\n");
   return kExitSuccess;
 }

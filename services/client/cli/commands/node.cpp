@@ -164,7 +164,7 @@ Result<int> node_ls(Call& call) {
     call.console.out(listing.ids());
   else
     ES_CHECK(listing.print(call.console, options.format));
-  if (!options.quiet && options.format.empty() && !warnings.empty()) call.console.err(warnings);
+  if (!options.quiet && options.format.empty() && !warnings.empty()) call.console.warn(warnings);
   return kExitSuccess;
 }
 

@@ -117,7 +117,7 @@ Result<int> node_stats(Call& call) {
           (node.state == schema::NodeCondition::kDown ? " is down\n" : " does not answer\n");
   }
   ES_CHECK(listing.print(call.console, format));
-  if (!warnings.empty()) call.console.err(warnings);
+  if (!warnings.empty()) call.console.warn(warnings);
   return kExitSuccess;
 }
 

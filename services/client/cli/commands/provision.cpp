@@ -64,7 +64,7 @@ Result<int> provision(Call& call) {
       errors.push_back(put.error());
   }
   for (const Error& error : errors)
-    call.console.err("edgeswarm: " + one_line(error.message) + "\n");
+    call.console.error("edgeswarm: " + one_line(error.message) + "\n");
   return errors.empty() ? kExitSuccess : kExitFailure;
 }
 

@@ -184,7 +184,7 @@ Result<int> service_scale(Call& call) {
     ES_TRY(const UpdateResult changed,
            update_object(engine, "/services/" + path_escape(name),
                          [&](Json& service) { return set_replicas(service, request); }));
-    for (const std::string& warning : changed.warnings) call.console.err(one_line(warning) + "\n");
+    for (const std::string& warning : changed.warnings) call.console.warn(one_line(warning) + "\n");
     call.console.out(name + " scaled to " + std::to_string(request.replicas) + "\n");
     scaled.push_back(changed.id);
     return {};

@@ -179,7 +179,7 @@ void FirstDeploy::run() {
     finder_.unmount();
     if (done.ok()) return;
     if (std::exchange(last_cause, done.error().message) != done.error().message)
-      console_.err("edgeswarm: " + one_line(last_cause) + "\n");
+      console_.error("edgeswarm: " + one_line(last_cause) + "\n");
   }
 }
 

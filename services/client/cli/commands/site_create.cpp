@@ -129,10 +129,10 @@ void warn_of_external_objects(const Console& console, const bundles::Content& st
     const std::string kind = text_at(object, "/Kind");
     const bool is_predefined = kind == "network" && text_at(object, "/Name") == "host";
     if (!value_at(object, "/Spec").is_null() || is_predefined) continue;
-    console.err(one_line("WARNING: stack " + stack.part.name + " waits until you create the " +
-                         kind + " " + text_at(object, "/Name") + " with `edgeswarm " + kind +
-                         " create`") +
-                "\n");
+    console.warn(one_line("WARNING: stack " + stack.part.name + " waits until you create the " +
+                          kind + " " + text_at(object, "/Name") + " with `edgeswarm " + kind +
+                          " create`") +
+                 "\n");
   }
 }
 
@@ -145,11 +145,11 @@ void warn_of_other_processors(const Console& console, const bundles::Content& co
   }
   const bool has_arm = others.size() < content.images.platforms.size();
   if (others.empty() || (has_arm && content.images.names.size() < 2)) return;
-  console.err(one_line("WARNING: " + content.part.name + " (" +
-                       joined_with(content.images.names, ", ") + ") has an image for " +
-                       joined_with(others, ", ") +
-                       ", which no card can run; build for linux/arm64 or linux/arm/v7") +
-              "\n");
+  console.warn(one_line("WARNING: " + content.part.name + " (" +
+                        joined_with(content.images.names, ", ") + ") has an image for " +
+                        joined_with(others, ", ") +
+                        ", which no card can run; build for linux/arm64 or linux/arm/v7") +
+               "\n");
 }
 
 Result<std::vector<bundles::Content>> pack_site(const Console& console,
@@ -182,11 +182,11 @@ Result<CardFiles> card_files(const Console& console, const SiteRequest& request,
   config::Settings first;
   config::apply_config(settings.front(), first);
   if (!first.board.wifi_ssid.empty() && first.board.wifi_country.empty())
-    console.err("WARNING: without wifi-country, the boards cannot use all channels of Wi-Fi\n");
+    console.warn("WARNING: without wifi-country, the boards cannot use all channels of Wi-Fi\n");
   ES_TRY(files.packages, site::package_files(console, request.package));
   for (const auto& [name, bytes] : files.packages) {
     if (name.ends_with("_amd64.deb"))
-      console.err("WARNING: no Raspberry Pi can run " + one_line(name) + "\n");
+      console.warn("WARNING: no Raspberry Pi can run " + one_line(name) + "\n");
   }
   return files;
 }

@@ -34,7 +34,7 @@ Result<int> site_key(Call& call) {
   if (site.name.empty())
     call.console.err("The site has no name, so the cluster's ID stands in; --name gives it one.\n");
   if (!before.name.empty() && before.name != site.name)
-    call.console.err("WARNING: the site now refuses bundles for " + one_line(before.name) + "\n");
+    call.console.warn("WARNING: the site now refuses bundles for " + one_line(before.name) + "\n");
   if (rotates)
     call.console.err(
         "The old key is erased when the site opens a bundle for the new one.\n"

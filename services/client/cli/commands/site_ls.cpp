@@ -21,7 +21,7 @@ void warn_of_uncompared_sites(const Console& console, const std::vector<fleet::S
     if (!site.has_bundle && site.state > fleet::SiteState::kBehind) sequences.insert(site.sequence);
   }
   if (sequences.size() < 2) return;
-  console.err(
+  console.warn(
       "WARNING: the sequences differ. To see all sites that are behind, name the\n"
       "directory with each SITE.bundle in --bundles.\n");
 }

@@ -112,7 +112,7 @@ Result<int> cluster_status(Call& call) {
     if (overview.ok())
       ES_CHECK(print_status(console, options, *overview));
     else  // the daemon may come back
-      console.err("edgeswarm: " + overview.error().message + "\n");
+      console.error("edgeswarm: " + overview.error().message + "\n");
     sleep_for(kWatchInterval);
   }
 }

@@ -64,12 +64,12 @@ int report_clocks(const Console& console, const schema::Overview& overview,
   for (const schema::NodeOverview& node : overview.nodes) {
     const std::string name = one_line(node.name);
     if (!node.readings) {
-      console.err("WARNING: " + name + " does not answer; " +
-                  (node.role == schema::Role::kWorker
-                       ? "it follows the managers when it returns\n"
-                       : "if it has a clock chip, run this again when it returns\n"));
+      console.warn("WARNING: " + name + " does not answer; " +
+                   (node.role == schema::Role::kWorker
+                        ? "it follows the managers when it returns\n"
+                        : "if it has a clock chip, run this again when it returns\n"));
     } else if (const std::string fault = clock_fault(node, reference); !fault.empty()) {
-      console.err("ERROR: " + name + ": " + one_line(fault) + "\n");
+      console.error("ERROR: " + name + ": " + one_line(fault) + "\n");
       code = kExitFailure;
     } else {
       ++right_count;

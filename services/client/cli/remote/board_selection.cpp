@@ -76,8 +76,8 @@ Status select_for_scope(Call& call, CommandScope scope) {
   else if (!board.refusal.empty() && scope != CommandScope::kStatus)
     return unavailable(board.refusal);
   else if (!board.refusal.empty())
-    call.console.err("WARNING: no manager of the context " + name + " answers; using " + url +
-                     "\n");
+    call.console.warn("WARNING: no manager of the context " + name + " answers; using " + url +
+                      "\n");
   return {};
 }
 

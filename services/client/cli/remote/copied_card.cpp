@@ -41,9 +41,9 @@ Status check_not_copied(const Console& console, const std::string& board,
   for (const std::string& endpoint : others) {
     const auto other = admission_at(endpoint, {});
     if (!other.ok() && !is_known && endpoint != manager)
-      console.err("WARNING: this card was in " + endpoint +
-                  ", which does not answer.\nIf it was copied, and not moved, flash it anew: only "
-                  "one of the two can run.\n");
+      console.warn("WARNING: this card was in " + endpoint +
+                   ", which does not answer.\nIf it was copied, and not moved, flash it anew: only "
+                   "one of the two can run.\n");
     if (!other.ok() || other->node != own->node || other->incarnation == own->incarnation) continue;
     if (is_known && other->is_fenced) continue;
     return conflict(board + " has a copy of the card of " + endpoint_url(endpoint) +

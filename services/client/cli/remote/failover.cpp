@@ -23,7 +23,8 @@ Status follow_across_managers(const Call& call, const std::function<Status()>& f
   for (;;) {
     Status status = follow();
     if (!is_outage(status) || !call.endpoint.starts_with(kContextScheme)) return status;
-    call.console.err("WARNING: " + one_line(status.error().message) + "; trying another manager\n");
+    call.console.warn("WARNING: " + one_line(status.error().message) +
+                      "; trying another manager\n");
     for (const Instant deadline = os::steady_now() + kOutageTimeout; is_outage(status);) {
       if (os::steady_now() > deadline) return status;
       sleep_for(kRetryInterval);

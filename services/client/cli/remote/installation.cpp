@@ -126,10 +126,10 @@ Status renew_package(const Console& console, const SshUrl& url, const BoardSyste
 void warn_of_old_package(const Console& console, const SshUrl& url, const BoardSystem& system,
                          const Status& renewed) {
   if (renewed.ok()) return;
-  console.err(one_line("WARNING: " + url.host + " runs " + system.program_version +
-                       " with the units of the older package " + system.package_version + ": " +
-                       renewed.error().message) +
-              "\n");
+  console.warn(one_line("WARNING: " + url.host + " runs " + system.program_version +
+                        " with the units of the older package " + system.package_version + ": " +
+                        renewed.error().message) +
+               "\n");
 }
 
 }  // namespace
@@ -178,7 +178,7 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
   if (wanted.is_member && package.empty()) {
     // A second laptop gets its context even without sudo.
     if (!wanted.key_setting.empty() && run_as_root(console, url, trust + "trust").value_or(1) != 0)
-      console.err("WARNING: cannot install your key for upgrades; that needs sudo on the board\n");
+      console.warn("WARNING: cannot install your key for upgrades; that needs sudo on the board\n");
     return true;
   }
   PublishedRelease release;

@@ -42,7 +42,7 @@ Result<std::vector<QueriedNode>> find_nodes(const Call& call) {
   ES_TRY(const SelectedBoard board, find_manager(*call.context));
   if (board.refusal.empty()) return nodes_behind(board.endpoint);
 
-  call.console.err("WARNING: no manager answers; only the boards of the context are shown\n");
+  call.console.warn("WARNING: no manager answers; only the boards of the context are shown\n");
   ES_TRY(const Contexts contexts, Contexts::load());
   ES_TRY(const std::vector<std::string> endpoints, contexts.endpoints_of(*call.context));
   std::vector<QueriedNode> nodes;
@@ -77,7 +77,7 @@ Status NodeAnswers::check() const {
 }
 
 int NodeAnswers::report(const Console& console) const {
-  for (const Error& error : errors) console.err("edgeswarm: " + one_line(error.message) + "\n");
+  for (const Error& error : errors) console.error("edgeswarm: " + one_line(error.message) + "\n");
   return errors.empty() ? kExitSuccess : kExitFailure;
 }
 

@@ -135,7 +135,7 @@ Result<BootFiles> package_files(const Console& console, const std::string& path)
   if (path == "none") return BootFiles();
   if (!path.empty()) return packages_at(path);
   if (const Status enabled = PublishedRelease().check_enabled(); !enabled.ok()) {
-    console.err(
+    console.warn(
         "WARNING: the cards get no package: " + enabled.error().message +
         ".\nFor Raspberry Pi OS, copy edgeswarm_ARCH.deb to each card, or use --package.\n");
     return BootFiles();
