@@ -38,7 +38,8 @@ Status ApiServer::open() {
     config::Settings file;
     if (!config::apply_config_file(node_.settings.config_file, file).ok() ||
         file.socket_group != group)
-      return invalid("the group " + group + " is not in /etc/group; create it, or change --group");
+      return invalid("the group " + group +
+                     " is not in /etc/group; create it, or change socket-group");
   }
   options.common_headers = api::DockerApi::common_headers(host_);
   ES_TRY(server_, http::Server::open(node_.loop, options, api_));

@@ -9,9 +9,12 @@ from declarations import ROOT
 
 # A site stores nothing for a setting or a label that it has not set. These structs and constants then decide.
 DEFAULT_STRUCTS = ("config::Settings", "config::SiteSettings", "config::BoardSettings", "registry::Settings", "JobSchedule",
-                   "ManagerPolicy", "ReschedulePolicy", "TaskSettings", "DeviceMapping", "DeviceRule")
+                   "ManagerPolicy", "TaskSettings", "DeviceMapping", "DeviceRule")
 DEFAULT_CONSTANTS = r"k\w*Default\w+|kDockerDefault|kSiteSeries"
 DAEMON_DIRECTORIES = ("core/", "platform/", "services/shared/", "services/daemon/")
+# docs/stability.md promises none of these, and no label that only edgeswarm sets. The default of store-alignment stays in the
+# list, because existing stores were written with it.
+UNPROMISED = re.compile(r"setting (store-alignment|upgrade-trial)$|label edgeswarm\.reschedule\.|default config::Settings::upgrade_trial$")
 # An upgrade of the program replaces none of these files.
 CALLERS = ("config/systemd/*", "config/image/root/**/*", "config/cloud-init/*", "toolchains/image/provision")
 
@@ -26,12 +29,16 @@ def called_commands():
 
 
 def name_rows(declared):
-    """Yields (key, description)."""
+    """Returns (key, description) for all that is promised."""
+    return [row for row in all_rows(declared) if not UNPROMISED.match(row[0])]
+
+
+def all_rows(declared):
     for words in called_commands():
         yield f"command {words}", ""
     for key in found_in("config/edgeswarm.conf", r"^#([a-z-]+) = "):
         yield f"setting {key}", ""
-    for label, place in found_in("docs/labels.md", r"^\| `(\S+)` \| (.*?) \|"):
+    for label, place in found_in("docs/labels.md", r"^\| `(\S+)` \| ([^|]*) \| (?!\*only edgeswarm sets it)"):
         yield f"label {label} of a {place}", ""
     for kind in found_in("docs/guide/monitoring.md", r"^\| `([a-z][a-z0-9-]+)` \|"):
         yield f"problem {kind}", ""

@@ -44,7 +44,7 @@ def lab(lab):
     pi = RaspberryPi(lab, "pi")
     with open(f"{lab.directory}/key.pub") as key:  # as an editor on Windows writes it
         settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
-    settings += "overlay = spi\r\noverlay = 1-wire\r\noverlay = pwm\r\noverlay = poe-fan\r\n"
+    settings += "dt-overlay = spi\r\ndt-overlay = 1-wire\r\ndt-overlay = pwm\r\ndt-overlay = poe-fan\r\n"
     pi.card.write_boot_file("edgeswarm.conf", pi.card.read_boot_file("edgeswarm.conf") + settings.encode())
     pi.card.write_boot_file("cmdline.txt", pi.card.read_boot_file("cmdline.txt").strip() + IMAGER_OPTIONS)
     dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
@@ -235,7 +235,7 @@ def test_watchdog(lab):
 def test_faulty_line(lab):
     """A faulty line of edgeswarm.conf is reported in a file on the card."""
     pi = lab["pi"]
-    pi.sh("cp /etc/edgeswarm.conf /run/good; printf 'colour = blue\\noverlay = spy\\n' >>/etc/edgeswarm.conf")
+    pi.sh("cp /etc/edgeswarm.conf /run/good; printf 'colour = blue\\ndt-overlay = spy\\n' >>/etc/edgeswarm.conf")
     pi.run("systemctl restart edgeswarm-provision")
     report = pi.card.read_boot_file("edgeswarm-error.txt")
     pi.sh("cat /run/good >/etc/edgeswarm.conf; systemctl restart edgeswarm-provision")

@@ -50,7 +50,13 @@ std::string unknown_setting(std::string_view key) {
   for (const auto table : {daemon_flags(), file_keys()}) {
     for (const Setting& setting : table) keys.emplace_back(setting.key);
   }
-  const auto suggestion = closest_match(key, keys);
+  // A key without its first word, such as "label", is too far from "engine-label" for a misspelling.
+  const auto ends_with_key = [&](const std::string& one) {
+    return one.ends_with("-" + std::string(key));
+  };
+  std::optional<std::string> suggestion = closest_match(key, keys);
+  if (std::ranges::count_if(keys, ends_with_key) == 1)
+    suggestion = *std::ranges::find_if(keys, ends_with_key);
   return "unknown key \"" + std::string(key) + "\"" +
          (suggestion ? "; did you mean " + *suggestion + "?" : "");
 }
@@ -110,7 +116,8 @@ ConfigError::Stops fail_safely(const ConfigLine& line, const std::vector<ConfigL
     if (is_about(key)) return kDaemon;
   }
   if (is_about("remote-exec")) to.allows_remote_exec = false;
-  if (is_about("group") && to.socket_group.empty()) to.socket_group = "0";
+  if ((is_about("socket-group") || is_about("group")) && to.socket_group.empty())
+    to.socket_group = "0";
   if (is_about("root-key") && to.root_key.empty()) {
     to.bundle_keys.clear();  // That key may have revoked them.
     return kChannels;

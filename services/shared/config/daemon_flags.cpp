@@ -92,7 +92,7 @@ constexpr std::array kDaemonFlags{
             "or 512 if the file system's blocks are that small (default 4K)"},
     Setting{"gossip-port", set_parsed<&Settings::gossip_port, parse_port_number>, "PORT",
             "Gossip port, the same on every node (default 7946)"},
-    Setting{"group",
+    Setting{"socket-group",
             [](const std::string& text, Settings& to) -> Status {
               if (text.empty()) return invalid("must be the name or number of a group");
               to.socket_group = text;
@@ -108,7 +108,7 @@ constexpr std::array kDaemonFlags{
               return {};
             },
             "NAME", "Name of this node (default: the host name)"},
-    Setting{"label", add_engine_label, "KEY=VALUE",
+    Setting{"engine-label", add_engine_label, "KEY=VALUE",
             "Set an engine label, for constraints on engine.labels.KEY; can be repeated"},
     Setting{"listen-addr",
             [](const std::string& text, Settings& to) -> Status {

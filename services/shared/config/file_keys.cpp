@@ -199,7 +199,7 @@ constexpr std::array kFileKeys{
               return add_if_valid(is_numeric_ip(text), kIpRule, text, to.board.name_servers);
             }},
     Setting{"ssh-key", add_ssh_key},
-    Setting{"overlay", add_overlay},
+    Setting{"dt-overlay", add_overlay},
 };
 
 }  // namespace

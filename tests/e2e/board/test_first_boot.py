@@ -50,13 +50,13 @@ def set_config_file(lab, board, text):
 def test_first_board(lab):
     """The first board waits for an address, and creates the cluster once."""
     board = lab.board("m1")
-    file = set_config_file(lab, board, "first-board = yes\nlabel = room=attic\n")
+    file = set_config_file(lab, board, "first-board = yes\nengine-label = room=attic\n")
     board.machine.run("sh", "-ec", "ip addr flush dev eth0; ip link add unplugged up type veth;"
                       "ip addr add 172.17.0.1/16 dev unplugged")
     board.start_daemon()
     wait_for("the reason", lambda: "has no network address" in swarm(board)["Error"])
     board.machine.run("sh", "-ec", f"ip addr add {board.ip}/24 dev eth0; ip route add default dev eth0")
-    wait_for("a used line", lambda: file.read_text() == "#first-board used\nlabel = room=attic\n")
+    wait_for("a used line", lambda: file.read_text() == "#first-board used\nengine-label = room=attic\n")
     assert (swarm(board)["NodeAddr"], swarm(board)["Error"]) == (board.ip, "")
 
 

@@ -114,9 +114,9 @@ def test_group_of_the_socket(lab, laptop):
 
 def test_group_setting(lab, laptop):
     board = lab["pi-4"]
-    board.sh("echo group = users >>/etc/edgeswarm.conf; systemctl restart edgeswarm")
+    board.sh("echo socket-group = users >>/etc/edgeswarm.conf; systemctl restart edgeswarm")
     assert laptop.sh("EDGESWARM_HOST=ssh://guest@pi-4 edgeswarm info --format '{{.Name}}'") == "pi-4"
-    refused = board.run("edgeswarm", "daemon", "--config=/etc/edgeswarm.conf", "--group=staff", "--data-dir=/d", "--run-dir=/run/d")
+    refused = board.run("edgeswarm", "daemon", "--config=/etc/edgeswarm.conf", "--socket-group=staff", "--data-dir=/d", "--run-dir=/run/d")
     assert refused.returncode == 1 and "the group staff is not in /etc/group" in refused.stderr
 
 

@@ -10,7 +10,7 @@ from lib.waiting import wait_for
 pytestmark = pytest.mark.story
 
 PACKAGE = ROOT + "/build/aarch64/version-{}.deb"
-SETTING = "label = room=kitchen"
+SETTING = "engine-label = room=kitchen"
 
 
 def sh(script):

@@ -53,10 +53,10 @@ TEST_CASE("flags before and after \"daemon\" are the same") {
 }
 
 TEST_CASE("every flag of the daemon") {
-  REQUIRE(run({"daemon",        "--data-dir",   "/d",  "--gossip-port",  "7",   "--hostname",
-               "pi-1",          "--label",      "a=1", "--label",        "b",   "--listen-addr",
-               "10.0.0.1",      "--offer-cpus", "1.5", "--offer-memory", "64m", "--runtime",
-               "/usr/bin/runc", "--log-level",  "warn"})
+  REQUIRE(run({"daemon",        "--data-dir",     "/d",  "--gossip-port",  "7",   "--hostname",
+               "pi-1",          "--engine-label", "a=1", "--engine-label", "b",   "--listen-addr",
+               "10.0.0.1",      "--offer-cpus",   "1.5", "--offer-memory", "64m", "--runtime",
+               "/usr/bin/runc", "--log-level",    "warn"})
               .code == 0);
   CHECK(started.data_dir == "/d");
   CHECK(started.gossip_port == 7);
@@ -70,13 +70,14 @@ TEST_CASE("every flag of the daemon") {
 }
 
 TEST_CASE("the group of the socket") {
-  REQUIRE(run({"daemon", "--group", "docker"}).code == 0);
+  REQUIRE(run({"daemon", "--socket-group", "docker"}).code == 0);
   CHECK(started.socket_group == "docker");
-  CHECK(run({"daemon", "--group="}).code == kExitUsage);
+  CHECK(run({"daemon", "--socket-group="}).code == kExitUsage);
 }
 
 TEST_CASE("the command line overrides the file") {
-  const config::ConfigFile file("# a board\n\n hostname = pi-2 \r\nlabel = a=1\nrun-dir=/file");
+  const config::ConfigFile file(
+      "# a board\n\n hostname = pi-2 \r\nengine-label = a=1\nrun-dir=/file");
   REQUIRE(run({"daemon", "--run-dir", "/x", "--config", file.path}).code == 0);
   CHECK(started.hostname == "pi-2");
   CHECK(started.engine_labels == Labels{{"a", "1"}});
@@ -91,6 +92,8 @@ TEST_CASE("errors name the flag, or the line of the file") {
   for (const Case& c : {
            Case{{"--nosuch"}, "unknown flag --nosuch"},
            Case{{"--data-dri", "/x"}, "unknown flag --data-dri; did you mean --data-dir?"},
+           Case{{"--group", "docker"}, "--group: use --socket-group"},
+           Case{{"--label=a=1"}, "--label: use --engine-label"},
            Case{{"--data-dir"}, "flag --data-dir needs a value"},
            Case{{"--data-dir", "x"}, "--data-dir: \"x\": must be an absolute path"},
            Case{{"--gossip-port", "0"}, "--gossip-port: \"0\": must be a port between 1 and 65535"},

@@ -73,15 +73,19 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
             "bundle-url = https://host/c",
             "line 3: bundle-url: two other lines have a URL for bundles of this name"},
            {"config = /x", "line 1: a configuration file cannot include another one"},
+           {"overlay = spi", "line 1: unknown key \"overlay\"; did you mean dt-overlay?"},
+           {"group = users", "line 1: unknown key \"group\"; did you mean socket-group?"},
+           {"label = a=1", "line 1: unknown key \"label\"; did you mean engine-label?"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},
            {"address = 10.0.0.2",
             "line 1: address: must be an IPv4 address with the length of its prefix, such as "
             "192.168.1.10/24"},
-           {"overlay = spi,1-wire",
-            "line 1: overlay: must be one name, such as spi, 1-wire or pwm"},
-           {"overlay = ../spi", "line 1: overlay: must be one name, such as spi, 1-wire or pwm"},
+           {"dt-overlay = spi,1-wire",
+            "line 1: dt-overlay: must be one name, such as spi, 1-wire or pwm"},
+           {"dt-overlay = ../spi",
+            "line 1: dt-overlay: must be one name, such as spi, 1-wire or pwm"},
            {"ssh-key = ssh-rsa" + kSshKey.substr(11),
             "line 1: ssh-key: must be the line in a file such as ~/.ssh/id_ed25519.pub"}}) {
     Settings settings;
@@ -129,6 +133,9 @@ TEST_CASE("a wrong line grants no access") {
   CHECK(apply_config("remote-exec = No\ngruop = adm\nrootkey = x\n" + key, settings).size() == 3);
   CHECK(!settings.allows_remote_exec);
   CHECK(settings.socket_group == "0");
+  Settings other;
+  CHECK(apply_config("socket-gruop = adm", other).size() == 1);
+  CHECK(other.socket_group == "0");
   CHECK(settings.bundle_keys.empty());
 }
 
@@ -154,7 +161,7 @@ TEST_CASE("a used line becomes a comment of the same length") {
 TEST_CASE("the names of overlays go to a file, one per line") {
   Settings settings;
   CHECK(board_files(settings.board).at(4).text.empty());
-  CHECK(apply_config("overlay = spi\noverlay = 1-wire\n", settings).empty());
+  CHECK(apply_config("dt-overlay = spi\ndt-overlay = 1-wire\n", settings).empty());
   CHECK(board_files(settings.board).at(4).text == "spi\n1-wire\n");
 }
 

@@ -10,22 +10,24 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
   Syntax syntax(call, {"daemon", "daemon --data-dir /mnt/usb/edgeswarm --hostname pi-kitchen",
                        "daemon --config /etc/edgeswarm.conf"});
   // Values are applied in the order of these declarations, so the other flags override the file.
-  syntax.value("config", "FILE",
-               "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
-               [&](const std::string& path) -> Status {
-                 ES_TRY(const auto problems, config::apply_config_file(path, to));
-                 for (const config::ConfigError& problem : problems) {
-                   if (problem.stops == config::ConfigError::Stops::kDaemon)
-                     return invalid(problem.message);
-                 }
-                 for (const config::ConfigError& problem : problems)
-                   call.console.err("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");
-                 return {};
-               });
+  syntax.value(
+      "config", "FILE",
+      "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
+      [&](const std::string& path) -> Status {
+        ES_TRY(const auto problems, config::apply_config_file(path, to));
+        for (const config::ConfigError& problem : problems) {
+          if (problem.stops == config::ConfigError::Stops::kDaemon) return invalid(problem.message);
+        }
+        for (const config::ConfigError& problem : problems)
+          call.console.error("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");
+        return {};
+      });
   for (const config::Setting& flag : config::daemon_flags()) {
     syntax.value(flag.key, flag.metavar, flag.help,
                  [&flag, &to](const std::string& text) { return flag.apply(text, to); });
   }
+  syntax.refuse("group", "use --socket-group");  // These two are flags of dockerd.
+  syntax.refuse("label", "use --engine-label");
   to.registries.proxies = registry::Proxies::from_environment();
   auto parsed = syntax.parse();
   to.registries.resolver = {to.run_dir, to.data_dir};
