@@ -46,7 +46,7 @@ def form_cluster(cluster):
             board.upload("node-id", board.node_id.encode())
 
     began_s = time.monotonic()
-    enter(cluster.first, "init", *(("--managers", "3") if len(cluster.managers) == 3 else ()))
+    enter(cluster.first, "init", *(() if len(cluster.managers) == 3 else ("--managers", "0")))
     for board in cluster.boards[1:]:
         token = cluster.first.edgeswarm("join-token", "-q", "manager" if board in cluster.managers else "worker")
         enter(board, "join", "-", data=token.encode())

@@ -128,7 +128,7 @@ class Lab:
             if name not in self.boards:
                 self.board(name, *flags)
         first = self[managers[0]]
-        first.es("init")
+        first.es("init", "--managers", "0")  # The tests choose the roles.
         tokens = {role: first.es("join-token", "-q", role) for role in ("manager", "worker")}
         for name in managers[1:]:
             self[name].es("join", tokens["manager"])

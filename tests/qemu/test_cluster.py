@@ -88,7 +88,7 @@ def count_tasks(boards):
 def test_join(lab):
     """Boards join with only a token, whose address is out of date."""
     first = lab["n1"]
-    first.es("init")
+    first.es("init", "--managers", "0")
     set_heartbeat(first, "60s")
     token = first.es("join-token", "-q", "worker")
     first.move_to(next(numbers))  # as DHCP does it: the daemon keeps running

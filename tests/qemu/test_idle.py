@@ -19,7 +19,7 @@ def counters(board):
 def test_traffic(lab):
     """Each of three idle managers sends at most SENT_BYTES_A_SECOND."""
     first, *others = boards = [VirtGuest(lab, name, preset, {}).power_on() for name, preset in BOARDS.items()]
-    first.es("init")
+    first.es("init", "--managers", "0")
     for board in others:
         board.es("join", first.es("join-token", "-q", "manager"))
 

@@ -73,7 +73,7 @@ def lab(lab):
         boot(VirtGuest(lab, name, PRESET, files), offset_s)
     for board in lab.boards.values():
         board.wait_booted()
-    lab["m1"].es("init", "--dispatcher-heartbeat", "60s")
+    lab["m1"].es("init", "--managers", "0", "--dispatcher-heartbeat", "60s")
     for name, role in (("w1", "worker"), ("m2", "manager"), ("m3", "manager")):
         lab[name].es("join", lab["m1"].es("join-token", "-q", role))
     return lab

@@ -1,4 +1,4 @@
-"""With --managers 3, real daemons promote candidates and replace a dead manager by themselves."""
+"""By default, real daemons promote candidates and replace a dead manager by themselves."""
 import pytest
 
 from lib.waiting import wait_for
@@ -17,7 +17,7 @@ def wait_for_managers(lab, *names):
 def test_three_boards_become_managers(lab):
     first = lab.board("a")
     first.expect_refusal("must be 3, 5 or 7", "init", "--managers", "2")
-    first.es("init", "--managers", "3", "--manager-replace-delay", "10s")
+    first.es("init", "--manager-replace-delay", "10s")
     assert "3, each replaced after 10s down" in first.es("info")
     lab.board("worker").es("join", first.es("join-token", "-q", "worker"))
     token = first.es("join-token", "-q", "manager")

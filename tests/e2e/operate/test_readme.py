@@ -36,7 +36,7 @@ def join_others(first, token):
 
 def form(lab):
     first, *_ = [lab.board(name) for name in BOARDS]
-    tokens = [word for word in first.es("init", "--managers", "3").split() if word.startswith("ESWTKN-")]
+    tokens = [word for word in first.es("init").split() if word.startswith("ESWTKN-")]
     join_others(first, tokens[-1])
     first.es("image", "load", "-i", lab.image())
     return first

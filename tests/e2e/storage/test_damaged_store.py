@@ -106,7 +106,7 @@ def test_manager(lab):
 def test_locked_manager(lab):
     """A locked manager rejoins when it is unlocked, stays locked, and drops the damaged store when it is demoted."""
     first, board = lab.board("a1"), lab.board("a2")
-    first.es("init", "--autolock")
+    first.es("init", "--autolock", "--managers", "0")
     for one in (board, lab.board("a3")):
         one.es("join", first.es("join-token", "-q", "manager"))
     wait_for("three managers", lambda: [node.get("ManagerStatus", {}).get("Reachability")

@@ -30,7 +30,7 @@ void declare_label_settings(Syntax& syntax, Json& changes) {
     syntax.value("reschedule-" + suffix, "DURATION", kHelp[i], label(name, check_reschedule_label));
     syntax.refuse("failover-" + suffix, "use --reschedule-" + suffix);
   }
-  syntax.value("managers", "N", "Keep 3, 5 or 7 managers automatically (default 0: by hand)",
+  syntax.value("managers", "N", "Keep 3, 5 or 7 managers automatically; 0: by hand (default 3)",
                label(kManagersLabel, check_manager_label));
   syntax.value("manager-replace-delay", "DURATION",
                "With --managers: time until a manager that is down is replaced (default 10m)",

@@ -10,6 +10,9 @@
 
 namespace es::client::cli {
 
+// How many managers a cluster keeps that `init` or `node add` has created (docs/decisions/0089).
+constexpr const char* kManagersOfNewCluster = "3";
+
 // Declares the flags for cluster settings. They fill `changes` with a partial Swarm specification.
 void declare_cluster_settings(Syntax& syntax, Json& changes);
 

@@ -123,6 +123,9 @@ Result<int> init(Call& call) {
   if (!data_path.empty()) body["DataPathAddr"] = data_path;
   body["Availability"] = availability;
   body["ForceNewCluster"] = force;
+  // A forced cluster keeps the settings of the old one.
+  if (!force && !spec["Labels"].contains(kManagersLabel))
+    spec["Labels"][kManagersLabel] = kManagersOfNewCluster;
   body["Spec"] = spec;
 
   EngineClient engine(call.endpoint);

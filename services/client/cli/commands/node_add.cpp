@@ -7,6 +7,7 @@
 #include "core/model/key_list.h"
 #include "core/model/manager_policy.h"
 #include "services/client/bundles/packing.h"
+#include "services/client/cli/args/cluster_settings.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/remote/board_selection.h"
@@ -31,7 +32,6 @@ namespace es::client::cli {
 namespace {
 
 constexpr const char* kFirstContext = "cluster";
-constexpr const char* kManagersOfNewCluster = "3";
 // A new manager must write all of the state to its card.
 constexpr Duration kPromotionWaitTimeout = seconds(30);
 
@@ -297,7 +297,7 @@ Status NodeAddition::run() {
   if (after == Membership::kCandidate) await_promotion();
   if (!context_.empty()) static_cast<void>(find_manager(context_).ok());  // learns the board's role
   if (!is_healthy)
-    call_.console.err("WARNING: " + url_.host + " still has the problems marked WRONG above\n");
+    call_.console.warn("WARNING: " + url_.host + " still has the problems marked WRONG above\n");
   return {};
 }
 
