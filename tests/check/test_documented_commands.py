@@ -17,6 +17,7 @@ def read_commands():
         aliases = re.findall(r"edgeswarm (.*)", "".join(re.findall(r"^Alias:\n((?:.+\n)+)", body, re.M)))
         if not name or "\nCommands:\n" not in body or "\nOptions:\n" in body:  # `backup` is both
             commands.update(dict.fromkeys([name, *aliases], (body.split("\n\n")[0], {**flags, "--help": False})))
+    commands[""] = ("", commands["node unfence"][1])  # This command has only the global flags.
     keys = re.findall(r"^#([a-z-]+) = ", (ROOT / "config/edgeswarm.conf").read_text(encoding="utf-8"), re.M)
     commands["daemon"] = ("", {"--config": True, "--help": False, **{f"--{key}": True for key in keys}})
     return commands

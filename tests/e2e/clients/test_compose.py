@@ -89,6 +89,8 @@ def test_completion(lab):
     """Bash, fish and zsh complete commands, flags and names."""
     board = lab["m1"]
     board.es("service", "create", "-d", "--replicas", "0", "--name", "weather", "busybox")
+    board.es("volume", "create", "wares")
+    assert board.es("completion", "words", "volume", "rm", "wa") == "wares"
     environment = {"PATH": f"{lab.directory}:{os.environ['PATH']}", "HOME": lab.directory, "EDGESWARM_HOST": f"unix://{board.socket_path}"}
     for line, wanted in (("stack dep", "deploy"), ("service create --with", "--with-registry-auth"), ("service ps wea", "weather")):
         for shell, script in (
@@ -112,3 +114,5 @@ def test_manual(lab):
     assert result.stderr == ""
     for text in ("--compose-file", "--registry-mirror"):
         assert text in result.stdout
+    with open(f"{lab.directory}/man/edgeswarm.1", encoding="utf-8") as overview:
+        assert "edgeswarm-daemon" not in overview.read()

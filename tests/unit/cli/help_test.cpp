@@ -8,6 +8,7 @@
 
 #include "core/base/text.h"
 #include "doctest/doctest.h"
+#include "services/client/cli/args/help.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/cli.h"
 #include "services/client/cli/commands.h"
@@ -57,7 +58,8 @@ TEST_CASE("--help of every command matches help.txt, and fits 80 columns") {
 
 TEST_CASE("the overview fits one screen, and its help or that of a noun names every command") {
   const std::string overview = help_of("");
-  CHECK(std::ranges::count(overview, '\n') <= 32);
+  CHECK(std::ranges::count(overview, '\n') < 24);
+  CHECK(overview.find(":\n  node add ") == overview.find(":\n"));
   std::vector<std::string_view> listed;  // the words in the left column
   for (const std::string_view line : split_nonempty(overview, '\n')) {
     if (!line.starts_with("  ")) continue;
@@ -65,12 +67,14 @@ TEST_CASE("the overview fits one screen, and its help or that of a noun names ev
     for (const std::string_view name : split_nonempty(left, ','))
       listed.push_back(cut_at(trimmed(name), ' ').first);
   }
-  CHECK(std::ranges::count(listed, std::string_view("daemon")) == 1);
+  CHECK(std::ranges::count(listed, std::string_view("daemon")) == 0);
   for (const Command& command : all_commands()) {
     CAPTURE(command.name);
-    CHECK(std::ranges::count(listed, command.group()) > 0);
-    if (command.group() == command.name) continue;
-    CHECK(help_of(command.group()).find("\n  " + std::string(command.name)) != std::string::npos);
+    const bool has_noun = command.group() != command.name;
+    CHECK((std::ranges::count(listed, command.group()) > 0) == (has_noun || !is_hidden(command)));
+    if (!has_noun) continue;
+    const size_t row = help_of(command.group()).find("\n  " + std::string(command.name));
+    CHECK((row == std::string::npos) == is_hidden(command));
   }
 }
 

@@ -14,29 +14,33 @@ constexpr size_t kHelpColumns = 80;
 // Leaves 44 of the 80 columns for the description. That of a longer flag starts on the next line.
 constexpr size_t kMaxFlagColumns = 36;
 
-// A line of the overview. It names the first word of commands, or an alias.
+// A line of the overview. It names commands, their first words, or aliases.
 struct Topic {
   std::string_view heading;  // starts a section; empty: the line continues the one above
-  std::string_view words;    // separated by spaces; a word that is no command is left out
+  std::string_view names;    // separated by ", "
   std::string_view text;
 };
 
-// The overview must fit one screen. It lists a command that is missing here under "Other".
+// The overview must fit a screen of 24 rows, or its beginning would scroll away. It lists a command
+// that is missing here under "Other".
 constexpr Topic kTopics[] = {
-    {"Cluster", "status dashboard events alert", "See whether all is well, and what happens"},
-    {"", "init join join-token leave", "Create a cluster, and add boards to it"},
-    {"", "node device site", "Manage nodes; list devices; prepare cards"},
-    {"", "time", "Show and set the clocks of the boards"},
-    {"", "swarm unlock", "Change settings and keys; unlock a manager"},
-    {"", "backup restore upgrade", "Save and restore it; upgrade edgeswarm"},
-    {"Applications", "stack service", "Deploy, update and scale; read the logs"},
-    {"", "network volume secret config", "Manage what services use"},
-    {"", "image bundle login logout", "Bring images to the cluster"},
-    {"", "exec cp top stats port-forward", "Work with a running task"},
-    {"This machine", "info doctor version system", "Show and check this node"},
-    {"", "container ps", "List and manage this node's containers"},
-    {"", "daemon shutdown provision", "Start and stop this node (run by systemd)"},
-    {"", "context completion manual", "Set up the command line"},
+    {"Run containers on a small cluster of boards", "node add",
+     "Install edgeswarm on a board, and add it"},
+    {"", "stack deploy", "Run or update a Compose project"},
+    {"", "status", "See whether all is well"},
+    {"", "logs", "Show the output of a stack or service"},
+    {"", "restart", "Restart a service"},
+    {"", "exec", "Run a command in a service"},
+    {"More commands", "stack, service, container, ps", "List, scale, stop and roll back"},
+    {"", "network, volume, secret, config", "Manage what services use"},
+    {"", "image, bundle, login, logout", "Bring images to the cluster"},
+    {"", "cp, top, stats, port-forward", "Work with a running task"},
+    {"", "dashboard, events, alert", "Watch the cluster"},
+    {"", "backup, restore, upgrade", "Save and restore it; upgrade edgeswarm"},
+    {"", "node, device, site, time, swarm", "Manage boards, cards, clocks and settings"},
+    {"", "init, join, join-token, leave", "Form a cluster by hand, on its boards"},
+    {"", "info, doctor, system, shutdown", "Show, check and stop one node"},
+    {"", "context, completion, version", "Set up the command line"},
 };
 
 constexpr size_t kTopicColumns = 38;
@@ -109,40 +113,27 @@ std::vector<FlagHelp> global_flags(bool is_client = true) {
           help};
 }
 
-bool is_first_word(std::string_view word) {
-  const auto has_it = [&](const Command& command) { return command.group() == word; };
-  return word == "daemon" || find_command(word) != nullptr ||
-         std::ranges::any_of(all_commands(), has_it);
-}
-
 bool has_topic(const Command& command) {
   return std::ranges::any_of(kTopics, [&](const Topic& topic) {
-    return std::ranges::count(split_nonempty(topic.words, ' '), command.group()) > 0;
+    return std::ranges::any_of(split_nonempty(topic.names, ','), [&](std::string_view name) {
+      return trimmed(name) == command.group();
+    });
   });
 }
 
 std::string overview() {
-  std::string out =
-      "Usage:  edgeswarm COMMAND\n\n"
-      "Run containers on a small cluster of boards. Start with `edgeswarm init`.\n";
+  std::string out = "Usage:  edgeswarm [-H ssh://[USER@]HOST | --context NAME] COMMAND\n";
   for (const Topic& topic : kTopics) {
     if (!topic.heading.empty()) out += "\n" + std::string(topic.heading) + ":\n";
-    std::vector<std::string> words;
-    for (const std::string_view word : split_nonempty(topic.words, ' ')) {
-      if (is_first_word(word)) words.emplace_back(word);
-    }
-    out += two_columns("  " + joined_with(words, ", "), topic.text, kTopicColumns);
+    out += two_columns("  " + std::string(topic.names), topic.text, kTopicColumns);
   }
   std::string others;
   for (const Command& command : all_commands()) {
-    if (!has_topic(command))
+    if (!has_topic(command) && !is_hidden(command))
       others += two_columns("  " + std::string(command.name), command.summary, kTopicColumns);
   }
   if (!others.empty()) out += "\nOther:\n" + others;
-  std::vector<FlagHelp> flags = global_flags();
-  std::erase_if(flags, [](const FlagHelp& flag) { return flag.names == "help"; });
-  return out + flag_list("Global options", flags) +
-         "\nRun `edgeswarm COMMAND --help` for its subcommands, options and examples.\n";
+  return out + "\nRun `edgeswarm COMMAND --help` for its subcommands, options and examples.\n";
 }
 
 // The name of a command that starts with `prefix`: "swarm init" for `init`. Empty if it has none.
@@ -152,6 +143,12 @@ std::string_view name_with_prefix(const Command& command, std::string_view prefi
 }
 
 }  // namespace
+
+bool is_hidden(const Command& command) {
+  constexpr std::string_view kHidden[] = {"daemon", "provision", "manual", "site apply",
+                                          "system dial-stdio"};
+  return std::ranges::count(kHidden, command.name) > 0;
+}
 
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
                          const std::vector<std::string>& examples) {
@@ -185,7 +182,8 @@ std::string group_help(std::string_view group) {
   out += "\nCommands:\n";
   for (const Command& command : all_commands()) {
     const std::string_view name = name_with_prefix(command, prefix);
-    if (!name.empty()) out += two_columns("  " + std::string(name), command.summary, 21);
+    if (!name.empty() && !is_hidden(command))
+      out += two_columns("  " + std::string(name), command.summary, 21);
   }
   return out + flag_list("Global options", global_flags()) + "\nRun `edgeswarm " + prefix +
          "COMMAND --help` for more information on a command.\n";

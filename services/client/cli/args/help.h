@@ -9,6 +9,10 @@
 
 namespace es::client::cli {
 
+// Returns true for a command that programs run, and people do not. Help, completion and the overview
+// of the manual leave it out; it still has its own help and its own manual page.
+bool is_hidden(const Command& command);
+
 // Returns the help of one command. `flags` excludes the global flags.
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
                          const std::vector<std::string>& examples);

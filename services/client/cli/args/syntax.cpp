@@ -199,6 +199,10 @@ void Syntax::refuse(std::string_view names, std::string_view why) {
       [message = std::string(why)](const std::string&) -> Status { return unsupported(message); });
 }
 
+void Syntax::hide(std::string_view names) {
+  std::erase_if(flag_help_, [&](const FlagHelp& flag) { return flag.names == names; });
+}
+
 std::vector<std::string>& Syntax::arguments(size_t min, size_t max) {
   min_arguments_ = min;
   max_arguments_ = max;
@@ -237,7 +241,7 @@ std::optional<int> Syntax::parse() {
     return usage_error("argument " + std::to_string(empty - rest.begin() + 1) + " is empty");
   arguments_ = std::move(rest);
   if (const Status selected = apply_context(call_); !selected.ok()) {
-    call_.console.err("edgeswarm: " + one_line(selected.error().message) + "\n");
+    call_.console.error("edgeswarm: " + one_line(selected.error().message) + "\n");
     return kExitFailure;
   }
   return std::nullopt;
@@ -251,9 +255,9 @@ Result<std::vector<std::string>> Syntax::parse_flags() {
 
 int Syntax::usage_error(const std::string& message) const {
   const std::string name = "edgeswarm " + std::string(call_.command.name);
-  call_.console.err(name + ": " + one_line(message) + "\n\nUsage:  " + name + " " +
-                    std::string(call_.command.usage) + "\nRun `" + name +
-                    " --help` for more information.\n");
+  call_.console.error(name + ": " + one_line(message) + "\n");
+  call_.console.err("\nUsage:  " + name + " " + std::string(call_.command.usage) + "\nRun `" +
+                    name + " --help` for more information.\n");
   return kExitUsage;
 }
 

@@ -42,6 +42,8 @@ class Syntax {
   void toggle(std::string_view names, std::string_view help, Handler handler);
   // Declares an unsupported Docker flag. Using it fails with the message `why`; --help omits it.
   void refuse(std::string_view names, std::string_view why);
+  // Leaves a declared flag out of --help, completion and the manual. It still works.
+  void hide(std::string_view names);
 
   // Declares `min` to `max` positional arguments. Returns their list, which parse() fills.
   std::vector<std::string>& arguments(size_t min, size_t max);

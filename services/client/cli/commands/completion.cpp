@@ -1,4 +1,6 @@
+#include <algorithm>
 #include <set>
+#include <span>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
@@ -45,34 +47,64 @@ struct NameSource {
   std::string_view metavar;
   const char* target;
   const char* name;
+  const char* list = nullptr;  // where the response has the list; null: it is the list
 };
 constexpr NameSource kNameSources[] = {
     {"SERVICE", "/services", "/Spec/Name"},
     {"STACK", "/services", "/Spec/Labels/com.docker.stack.namespace"},
     {"NODE", "/nodes", "/Description/Hostname"},
     {"NETWORK", "/networks", "/Name"},
+    {"VOLUME", "/volumes", "/Name", "/Volumes"},
     {"SECRET", "/secrets", "/Spec/Name"},
     {"CONFIG", "/configs", "/Spec/Name"},
     {"IMAGE", "/images/json", "/RepoTags/0"},
     {"CONTAINER", "/containers/json", "/Names/0"}};
 
-void add_arguments(Call& call, const Command& command, const std::vector<std::string>& words,
+// Returns the word of `usage` that stands for the argument at `position`; empty if there is none.
+std::string_view placeholder_at(std::string_view usage, size_t position) {
+  std::vector<std::string_view> all = split_nonempty(usage, ' ');
+  std::erase(all, "[OPTIONS]");
+  if (position < all.size()) return all[position];
+  return usage.ends_with("...") || usage.ends_with("...]") ? all.back() : "";
+}
+
+void add_names(const Call& call, const NameSource& source, std::set<std::string>& found) {
+  const auto add = [&](const Json& object) {
+    const std::string name = text_at(object, source.name);
+    if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
+    return Status();
+  };
+  EngineClient engine(call.endpoint);
+  if (source.list == nullptr) return static_cast<void>(engine.for_each(source.target, add));
+  const Result<Json> response = engine.get(source.target);
+  if (!response.ok()) return;
+  for (const Json& object : value_at(*response, source.list)) static_cast<void>(add(object));
+}
+
+// `words` follow the name of the command. The last one is to be completed.
+void add_arguments(Call& call, const Command& command, std::span<const std::string> words,
                    std::set<std::string>& found) {
-  const std::string& previous = words[words.size() - 2];
-  for (const FlagHelp& flag : describe(command, call.console).flags) {
-    const bool is_previous = previous == long_name(flag.names) ||
-                             previous == "-" + std::string(cut_at(flag.names, ',').first);
-    if (is_previous && !flag.metavar.empty()) return found.clear();
-    if (words.back().starts_with('-')) found.insert(long_name(flag.names));
+  const std::vector<FlagHelp> flags = describe(command, call.console).flags;
+  size_t position = 0;
+  for (size_t i = 0; i + 1 < words.size(); ++i) {
+    const bool takes_value = std::ranges::any_of(flags, [&](const FlagHelp& flag) {
+      return !flag.metavar.empty() && (words[i] == long_name(flag.names) ||
+                                       words[i] == long_name(cut_at(flag.names, ',').first));
+    });
+    if (takes_value && ++i + 1 == words.size()) return;
+    if (!takes_value && (words[i] == "-" || !words[i].starts_with('-'))) ++position;
   }
+  if (words.back().starts_with('-')) {
+    for (const FlagHelp& flag : flags) found.insert(long_name(flag.names));
+    return;
+  }
+  const std::string_view placeholder = placeholder_at(command.usage, position);
+  const auto is_meant = [&](const NameSource& source) {
+    return placeholder.find(source.metavar) != placeholder.npos;
+  };
+  if (std::ranges::none_of(kNameSources, is_meant) || !select_manager(call).ok()) return;
   for (const NameSource& source : kNameSources) {
-    if (!found.empty() || command.usage.find(source.metavar) == std::string_view::npos) continue;
-    if (!select_manager(call).ok()) return;
-    static_cast<void>(EngineClient(call.endpoint).for_each(source.target, [&](const Json& object) {
-      const std::string name = text_at(object, source.name);
-      if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
-      return Status();
-    }));
+    if (is_meant(source)) add_names(call, source, found);
   }
 }
 
@@ -85,8 +117,11 @@ void complete(Call& call, const std::vector<std::string>& words) {
     std::vector<std::string_view> names = split_nonempty(command->alias, ',');
     names.push_back(command->name);
     for (const std::string_view name : names) {
-      if (typed.starts_with(std::string(name) + " ")) add_arguments(call, *command, words, found);
-      if (name.starts_with(typed)) found.emplace(cut_at(name.substr(typed.size()), ' ').first);
+      if (typed.starts_with(std::string(name) + " "))
+        add_arguments(call, *command, std::span(words).subspan(split_nonempty(name, ' ').size()),
+                      found);
+      if (name.starts_with(typed) && !is_hidden(*command))
+        found.emplace(cut_at(name.substr(typed.size()), ' ').first);
     }
   }
   for (const std::string& one : found) {

@@ -62,7 +62,7 @@ Result<int> manual(Call& call) {
                          ".SH COMMANDS\n";
   for (const Command* command : commands_of(call)) {
     const std::string name = page_name(*command);
-    overview += ".TP\n.BR " + name + " (1)\n" + roff(command->summary);
+    if (!is_hidden(*command)) overview += ".TP\n.BR " + name + " (1)\n" + roff(command->summary);
     ES_CHECK(os::write_file_atomically(words[0] + "/" + name + ".1",
                                        page_of(*command, describe(*command, call.console)), 0644));
   }
