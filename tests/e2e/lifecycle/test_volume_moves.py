@@ -47,7 +47,9 @@ def wait_for_mirror(lab, volume):
     """Returns the name of the board with a complete mirror, as `volume ls` shows it."""
     def shown():
         return re.findall(rf"^{volume} (\w+), \d+s old$", lab["m1"].es("volume", "ls", "--format", "{{.Name}} {{.Mirror}}"), re.M)
-    return wait_for(f"a mirror of {volume}", shown, 30, 0.3)[0]
+    holder = wait_for(f"a mirror of {volume}", shown, 30, 0.3)[0]
+    assert "mirror:" not in lab["m1"].es("volume", "ls"), "a note repeats the column"
+    return holder
 
 
 def problems(manager, volume):

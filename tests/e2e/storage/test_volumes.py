@@ -95,6 +95,20 @@ def test_anonymous(lab):
     wait_for("only the named one", lambda: names(board) == ["named"])
 
 
+def test_runs_of_a_job(lab):
+    """Only the anonymous volume of the last run is listed. The others stay while their runs are in the history."""
+    board = lab["m1"]
+    board.es("service", "create", "--name", "nightly", "--mode", "replicated-job", "--schedule", "manual", "--mount", "dst=/d",
+             SLEEPER[0], "true")
+    for _ in range(7):
+        board.es("service", "run", "nightly")
+    last = max(board.tasks("nightly"), key=lambda task: task["JobIteration"]["Index"])
+    assert names(board) == [last["ID"] + "-0"]
+    wait_for("five volumes", lambda: len(names(board, "--filter", "label=com.docker.volume.anonymous") or ()) == 5)
+    board.es("service", "rm", "nightly")
+    wait_for("no volume", lambda: names(board, "--filter", "label=com.docker.volume.anonymous") == [])
+
+
 def test_options(lab):
     """Options make a volume a directory of the node, or a tmpfs."""
     board, directory = lab["m1"], os.path.join(lab.directory, "usb")

@@ -130,7 +130,7 @@ Result<int> volume_ls(Call& call) {
                        {"Driver", "DRIVER"},
                        {"Node", "NODE"},
                        {"Mountpoint", "MOUNTPOINT", false},
-                       {"Mirror", "MIRROR"}},
+                       {"Mirror", "MIRROR", true, 0, true}},
                       row_of, {.list_pointer = "/Volumes", .extra_columns = 1});
 }
 
@@ -138,8 +138,7 @@ Result<int> volume_update(Call& call) {
   std::vector<std::string> added;
   std::vector<std::string> removed;
   Syntax syntax(call, {"volume update --mirror 5m --failover 30s shop_db",
-                       "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
-                       "volume update --label-rm edgeswarm.volume.mirror shop_db"});
+                       "volume update --mirror off shop_db"});
   bool accepts_loss = false;
   for (const auto& [flag, label, help] :
        {std::tuple("mirror", kMirrorLabel,
@@ -153,12 +152,14 @@ Result<int> volume_update(Call& call) {
   }
   syntax.flag(accepts_loss, "accept-data-loss",
               "Go on with a volume that is older than its mirror, and set that aside");
-  syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
+  syntax.texts(added, "label-add", "KEY=VALUE", "Set a label of the mirror");
   syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");
+  syntax.hide("label-add");
+  syntax.hide("label-rm");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (added.empty() && removed.empty() && !accepts_loss)
-    return syntax.usage_error("give --mirror, --failover, --label-add or --label-rm");
+    return syntax.usage_error("give --mirror, --failover or --accept-data-loss");
 
   for (const std::string& name : removed) {
     added.insert(

@@ -60,6 +60,27 @@ class VolumeUsers {
   std::map<std::string, TaskId> users_;
 };
 
+// Returns the tasks of jobs that a later run on this node has followed. They are in the history, and
+// keep their anonymous volumes until they leave it.
+std::set<TaskId> earlier_runs(const Backends& backends) {
+  const auto tasks = backends.tasks.local_tasks();
+  std::map<ServiceId, uint64_t> last_runs;
+  for (const Task& task : tasks) {
+    uint64_t& last = last_runs[task.service_id];
+    last = std::max(last, task.job_iteration.value_or(0));
+  }
+  std::set<TaskId> earlier;
+  for (const Task& task : tasks) {
+    if (task.job_iteration.value_or(0) < last_runs[task.service_id]) earlier.insert(task.id);
+  }
+  return earlier;
+}
+
+bool is_anonymous_volume_of(const std::set<TaskId>& tasks, const Volume& volume) {
+  const auto owner = TaskId::parse(cut_at(volume.name, '-').first);
+  return volume.labels.contains(kAnonymousLabel) && owner && tasks.contains(*owner);
+}
+
 // Returns the host names of the nodes to which a volume is bound, or which have set it aside;
 // none on a worker. `is_here`: this
 // node has the volume. The tables may not know yet that it was removed.
@@ -146,7 +167,12 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
           filters.matches_labels("label", volume.labels))
         list.push_back(volume_document(*call, volume, is_here));
     };
-    for (const Volume& volume : all) add(volume, true);
+    // Each run of a job would add rows to the list. Whoever looks for them with a filter finds them.
+    const bool has_filter = filters.has("name") || filters.has("label");
+    const std::set<TaskId> omitted = has_filter ? std::set<TaskId>() : earlier_runs(*call);
+    for (const Volume& volume : all) {
+      if (!is_anonymous_volume_of(omitted, volume)) add(volume, true);
+    }
     for (const std::string& name : other_volume_names(*call, all)) {
       if (!bound_nodes(*call, name, false).empty()) add(Volume{name, {}, {}}, false);
     }
