@@ -167,11 +167,26 @@ struct ReleaseOrigin {
   std::string user = {};
   std::string commit = {};                   // of the project's git repository
   std::optional<ReleaseBundle> bundle = {};  // set if the release is from a bundle
+  std::string project = {};  // the key `name` of the Compose files, if they have one
 
   static constexpr auto kFields = field_list(
       field(1, "RequestID", &ReleaseOrigin::request_id), field(2, "User", &ReleaseOrigin::user),
-      field(3, "Commit", &ReleaseOrigin::commit), field(5, "Bundle", &ReleaseOrigin::bundle));
+      field(3, "Commit", &ReleaseOrigin::commit), field(5, "Bundle", &ReleaseOrigin::bundle),
+      field(6, "Project", &ReleaseOrigin::project));
   bool operator==(const ReleaseOrigin&) const = default;
+};
+
+// A loaded image that a deploy has found under a name. If a service does not run it after that
+// release, it was taken back, and a later deploy does not bring it back unasked.
+struct OfferedBuild {
+  std::string name;  // "shop-web:latest"
+  std::string digest;
+  uint64_t load_count = 0;  // how often users had loaded it, on all nodes together
+
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &OfferedBuild::name), field(2, "Digest", &OfferedBuild::digest),
+                 field(3, "LoadCount", &OfferedBuild::load_count));
+  bool operator==(const OfferedBuild&) const = default;
 };
 
 using StackReleaseId = Id<struct StackReleaseTag>;
@@ -199,6 +214,7 @@ struct StackRelease {
   // The release is a rollback to versions that had succeeded before the running ones were deployed.
   bool is_downgrade = false;
   ReleaseTrial trial;
+  std::vector<OfferedBuild> offered_builds;  // One for each name, sorted by it.
 
   // A bundle removes a stack by a release without services (docs/decisions/0097).
   bool is_removal() const { return services.empty(); }
@@ -216,8 +232,8 @@ struct StackRelease {
       field(15, "Kept", &StackRelease::kept), field(16, "Withdrawn", &StackRelease::withdrawn),
       field(17, "Completed", &StackRelease::completed),
       field(18, "FirstNumber", &StackRelease::first_number),
-      field(19, "Downgrade", &StackRelease::is_downgrade),
-      field(20, "Trial", &StackRelease::trial));
+      field(19, "Downgrade", &StackRelease::is_downgrade), field(20, "Trial", &StackRelease::trial),
+      field(21, "OfferedBuilds", &StackRelease::offered_builds));
   bool operator==(const StackRelease&) const = default;
 };
 

@@ -51,6 +51,7 @@ struct Image {
   // It was loaded only as another platform of an index, for other nodes. It has no tags, and is
   // removed with the image that had them.
   bool is_variant = false;
+  uint64_t load_count = 0;  // how often a user has loaded or tagged it here
 };
 
 class Images {

@@ -18,6 +18,7 @@
 #include "core/placement/data_group.h"
 #include "core/state/affinity.h"
 #include "core/state/bounds.h"
+#include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
 
@@ -64,10 +65,36 @@ Status try_services(Draft& scratch, const CommandContext& context, const SubmitR
   return {};
 }
 
+// A service whose constraints no node meets does not count: its node may join later.
+Status check_common_node(const Draft& scratch, const StackRelease& release,
+                         const ServiceSpec& spec) {
+  std::vector<Ref<Node>> common = scratch.nodes();
+  std::vector<std::string> constrained;
+  for (const Ref<Service>& member : state::affinity_group(scratch, spec)) {
+    const std::vector<std::string>& constraints = member->spec.task->placement.constraints;
+    const auto is_excluded = [&](const Ref<Node>& node) {
+      return !state::meets_constraints(constraints, *node);
+    };
+    if (constraints.empty() || std::ranges::count(release.pruned, member->spec.name) > 0 ||
+        std::ranges::all_of(scratch.nodes(), is_excluded))
+      continue;
+    std::erase_if(common, is_excluded);
+    constrained.push_back(member->spec.name);
+  }
+  if (!common.empty() || constrained.empty()) return {};
+  std::ranges::sort(constrained);
+  return precondition(
+      "the services " + joined_with(constrained, ", ") +
+      " must run on one node, but no node meets all their constraints; change those" +
+      (state::shares_network(scratch, spec) ? "" : ", or set `x-edgeswarm: {spread: true}`"));
+}
+
 // `scratch` has the services of the release.
 Status check_affinity(const Draft& scratch, const StackRelease& release) {
   for (const ServiceSpec& spec : release.services) {
     ES_CHECK(check_shared_network(scratch, spec, release.pruned));
+    if (release.restored_number == 0 && !spec.task->placement.constraints.empty())
+      ES_CHECK(check_common_node(scratch, release, spec));
     const auto copies = state::affinity_copies(scratch, spec);
     for (const Ref<VolumeCopy>& copy : copies) {
       if (copy->node_id == copies[0]->node_id || release.restored_number != 0) continue;
@@ -172,6 +199,14 @@ bool changes_nothing(const Releases& earlier, const StackRelease& release) {
       release.plans, [](const ServicePlan& plan) { return plan.change == ServiceChange::kNone; });
 }
 
+// A deploy that changes no service may still come from a renamed project, or follow a load.
+void update_last_release(Draft& draft, const StackRelease& last, const StackRelease& repeated) {
+  StackRelease updated = last;
+  if (!repeated.origin.project.empty()) updated.origin.project = repeated.origin.project;
+  updated.offered_builds = repeated.offered_builds;
+  if (updated != last) draft.put(std::move(updated));
+}
+
 bool only_starts_ended(const StackRelease& release) {
   const auto count = [&](ServiceChange change) {
     return std::ranges::count(release.plans, change, &ServicePlan::change);
@@ -253,6 +288,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
   Draft scratch = draft;
   std::set<std::string> stacks;
   std::map<std::string, StackRelease> accepted;
+  std::vector<std::pair<ReleaseRef, StackRelease>> repeated;
   ES_TRY(const std::vector<StackRelease> removals, plan_removals(draft, command, context));
   for (const StackRelease& removal : removals) scratch.put(accepted[removal.stack] = removal);
   for (const StackRelease& requested : command.releases) {
@@ -274,6 +310,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
       ES_CHECK(check_kept_volumes(draft, scratch, spec, result.warnings));
     if (changes_nothing(earlier, release)) {
       if (!origin.bundle) result.id = earlier.back()->origin.request_id;
+      repeated.emplace_back(earlier.back(), std::move(release));
       continue;
     }
     const size_t bytes = wire::encoded_size(release);
@@ -286,6 +323,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     release.id = StackReleaseId::draw(context.prng);
     accepted[requested.stack] = std::move(release);
   }
+  for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
   if (origin.bundle) accept_bundle(draft, origin, stacks, !accepted.empty());
   return result;
@@ -320,6 +358,7 @@ Result<CommandResult> roll_back_stack(const RollBackStack& command, Draft& draft
   release.plans = target->plans;
   release.restored_number = target->number;
   release.origin = {command.origin.request_id, command.origin.user, target->origin.commit};
+  release.origin.project = target->origin.project;
   return submit_release({{std::move(release)}, true}, draft, context);
 }
 

@@ -30,6 +30,21 @@ std::vector<std::string> loaded_images_of(const state::Draft& draft,
   return {loaded.begin(), loaded.end()};
 }
 
+// A rollback offers no build, and a deploy none for the services that its files do not name. These
+// must not forget which builds were taken back.
+void inherit_offered_builds(const Releases& earlier, StackRelease& release) {
+  if (earlier.empty()) return;
+  for (const OfferedBuild& build : earlier.back()->offered_builds) {
+    const auto has_name = [&](const ServiceSpec& spec) {
+      return ImagePin::parse(spec.task->container.image).name == build.name;
+    };
+    if (std::ranges::count(release.offered_builds, build.name, &OfferedBuild::name) == 0 &&
+        std::ranges::any_of(release.services, has_name))
+      release.offered_builds.push_back(build);
+  }
+  std::ranges::sort(release.offered_builds, {}, &OfferedBuild::name);
+}
+
 // A service that the files do not name belongs to the release, too, unless it is pruned. One that
 // only a replaced release has added is always pruned, and so is one that it has stopped for that.
 void add_orphans(const Draft& draft, const Releases& earlier, bool prunes, StackRelease& release) {
@@ -217,6 +232,7 @@ Result<StackRelease> plan_release(const Draft& draft, const Releases& earlier, S
   ES_CHECK(sort_in_start_order(release));
   compare_with_history(draft, earlier, release);
   plan_services(draft, proven.get(), wall, release);
+  inherit_offered_builds(earlier, release);
   release.loaded_images = loaded_images_of(draft, release.services);
   return release;
 }

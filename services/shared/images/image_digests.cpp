@@ -61,6 +61,7 @@ std::vector<StoredImage> stored_images_of(const std::vector<ports::Image>& image
       const bool is_copied = std::ranges::count(image.copied_tags, tag) > 0;
       all.push_back({tag, digest_of_tag(image, tag), image.platform,
                      is_copied ? ImageState::kCopied : state});
+      all.back().load_count = image.load_count;
     }
     for (const std::string& one : image.digests) add_unnamed(digest_part(one));
     add_unnamed(image.id);

@@ -25,6 +25,7 @@ struct IndexEntry {
   bool is_copy = false;
   std::vector<std::string> indexed_tags = {};
   bool is_variant = false;
+  uint64_t load_count = 0;
 
   static constexpr auto kFields = field_list(
       field(1, "Id", &IndexEntry::id), field(2, "Tags", &IndexEntry::tags),
@@ -32,7 +33,8 @@ struct IndexEntry {
       field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms),
       field(7, "CopiedTags", &IndexEntry::copied_tags), field(8, "Digests", &IndexEntry::digests),
       field(9, "IsCopy", &IndexEntry::is_copy), field(10, "IndexedTags", &IndexEntry::indexed_tags),
-      field(11, "IsVariant", &IndexEntry::is_variant));
+      field(11, "IsVariant", &IndexEntry::is_variant),
+      field(12, "LoadCount", &IndexEntry::load_count));
   bool operator==(const IndexEntry&) const = default;
 };
 

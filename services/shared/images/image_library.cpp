@@ -20,6 +20,7 @@ IndexEntry entry_of(const PlannedImage& planned) {
       image.id,        image.tags,        image.layers,  image.size_bytes, {},
       image.platforms, image.copied_tags, image.digests, image.is_copy,    image.indexed_tags,
       image.is_variant};
+  entry.load_count = image.is_copy ? 0 : 1;
   for (const std::string& text : planned.manifests) entry.blobs.push_back(layers::digest_of(text));
   return entry;
 }
@@ -84,6 +85,7 @@ Status insert(Index& index, IndexEntry entry) {
     if (old.digests.size() > kMaxTags) return too_many_names();
     if (!entry.is_copy) old.platforms = std::move(entry.platforms);
     old.is_copy = old.is_copy && entry.is_copy;
+    old.load_count += entry.load_count;
     return {};
   }
   index.images.push_back(std::move(entry));
@@ -141,6 +143,7 @@ Status ImageLibrary::read_images() {
     image->is_copy = entry.is_copy;
     image->indexed_tags = entry.indexed_tags;
     image->is_variant = entry.is_variant;
+    image->load_count = entry.load_count;
     image->size_bytes = entry.size_bytes;
     image->platforms = entry.platforms;
     images_.push_back(std::move(image).value());
@@ -189,6 +192,7 @@ Status ImageLibrary::tag(const std::string& id, const std::string& tag, const st
   if (!digest.empty() && digest != id) entry->indexed_tags.push_back(tag + "@" + digest);
   entry->is_copy = false;  // no registry has it under this name
   entry->is_variant = false;
+  ++entry->load_count;
   return commit(std::move(index));
 }
 
