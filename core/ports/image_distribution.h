@@ -62,6 +62,8 @@ class ImageDistribution {
                                      Done<std::string> done) = 0;
   // Asks the registry what the reference means, without pulling layers.
   virtual void resolve(PullRequest request, Done<RegistryEntry> done) = 0;
+  // Returns a number that grows with each response of the reference's registry to a resolve().
+  virtual uint64_t response_count(const std::string& /*reference*/) const { return 0; }
   // Tests the credentials. Errors: kUnauthorized if the registry does not accept them.
   virtual void check_login(RegistryLogin login, Done<void> done) = 0;
 };

@@ -179,12 +179,23 @@ std::function<void()> ImageDistribution::pull(ports::PullRequest request, OnProg
   return [this, number] { for_clients_.cancel(number); };
 }
 
+static size_t registry_hash(const std::string& reference) {
+  return std::hash<std::string>()(images::RemoteName::parse(reference).value_or({}).registry);
+}
+
+uint64_t ImageDistribution::response_count(const std::string& reference) const {
+  return response_counts_[registry_hash(reference) % response_counts_.size()];
+}
+
 void ImageDistribution::resolve(ports::PullRequest request, Done<ports::RegistryEntry> done) {
   for_clients_.start<ports::RegistryEntry>(
       [this, request = std::move(request)](const loop::Job& job) -> Result<ports::RegistryEntry> {
         ES_TRY(auto name, images::RemoteName::parse(request.reference));
         registry::Repository repository(std::move(name), request.login, options_.registries,
                                         job.cancellation());
+        repository.on_response([this, &job, hash = registry_hash(request.reference)] {
+          job.post([this, hash] { ++response_counts_[hash % response_counts_.size()]; });
+        });
         ES_TRY(ports::RegistryEntry entry, repository.resolve());
         ES_TRY(entry.platforms, images::list_platforms(repository, entry.digest));
         return entry;

@@ -2,6 +2,7 @@
 // ImageDistribution: implements ports::ImageDistribution. The Distributor of the core decides the
 // steps of a fetch, and each step is a job, so the loop never waits.
 
+#include <array>
 #include <cstdint>
 #include <list>
 #include <map>
@@ -31,6 +32,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   std::function<void()> pull(ports::PullRequest request, OnProgress on_progress,
                              Done<std::string> done) override;
   void resolve(ports::PullRequest request, Done<ports::RegistryEntry> done) override;
+  uint64_t response_count(const std::string& reference) const override;
   void check_login(RegistryLogin login, Done<void> done) override;
 
   Exchange& exchange() { return exchange_; }
@@ -64,6 +66,8 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   const Fetch::Context context_{options_.registries, exchange_, installer_};
   std::list<PendingPull> pending_pulls_;
   Listener listener_;
+  // By the hash of the registry's name, which bounds the memory. A collision only delays an error.
+  std::array<uint64_t, 64> response_counts_{};
   loop::Timer progress_timer_;
   loop::Jobs for_tasks_;  // last: their threads use all of the above
   loop::Jobs for_registries_;

@@ -87,6 +87,7 @@ Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint6
   if (offset > 0) request.headers.push_back("Range: bytes=" + std::to_string(offset) + "-");
   ES_TRY(auto download, client_.send(request));
   has_responded_ = true;
+  if (on_response_) on_response_();
   if (download->status() == 401) {
     const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
     ES_TRY(authorization_, authorization_for(client_, server_,

@@ -2,6 +2,7 @@
 // Repository: the images of one name in a registry (OCI distribution specification, "Pull").
 // Blocks.
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,9 @@ class Repository final : public images::ImageSource {
   // Ignores a login for another registry. The references must outlive the object.
   Repository(images::RemoteName name, RegistryLogin login, const Settings& settings,
              const os::Cancellation& cancellation);
+
+  // `listener` is called on the caller's thread whenever a mirror or the registry has responded.
+  void on_response(std::function<void()> listener) { on_response_ = std::move(listener); }
 
   // Resolves the name's digest, or else its tag, at a mirror or at the registry. Returns no
   // platforms. Does not wait for a server that cannot be reached: many clusters have no uplink.
@@ -52,6 +56,7 @@ class Repository final : public images::ImageSource {
   Url server_;
   bool is_mirror_ = false;  // gets no login
   bool has_responded_ = false;
+  std::function<void()> on_response_;
   std::string authorization_;
   std::string resolved_manifest_;  // or index; fetched by resolve()
 };

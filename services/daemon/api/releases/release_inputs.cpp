@@ -16,6 +16,8 @@ namespace es::daemon::api {
 namespace {
 
 constexpr const char* kImagePointer = "/TaskTemplate/ContainerSpec/Image";
+constexpr const char* kSendImagesHint =
+    "; if the boards have no route to the registry, deploy with --send-images";
 
 void set_image(Json& spec, const std::string& image, const std::vector<Platform>& platforms = {}) {
   Json& task = spec["TaskTemplate"];
@@ -124,6 +126,8 @@ Status choose_image(const Call& call, const std::string& stack, schema::StackObj
         one.location + image +
         " is not loaded, so the nodes will pull it; to use your own build, add --build");
   const bool has_digest = image.find('@') != image.npos;
+  if (auto build = has_digest ? std::nullopt : find_build(call, image))
+    inputs.builds[one.name] = std::move(*build);
   const bool is_same = deployed.starts_with(image + "@");
   std::string pin = has_digest ? "" : pin_for(request, image);
   if (const auto own = find_own_image(call, image);
@@ -162,11 +166,12 @@ Status use_lookup(const std::string& image, const ImageLookup& lookup,
     if (lookup.has_known_digest && inputs.request.resolve == schema::ResolveImage::kAlways)
       return precondition("cannot look for a newer " + image + ": " + error.message +
                           "; without --pull, the present image stays");
+    const bool lacks_route = error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
     inputs.response.warnings.push_back("cannot look up " + image +
                                        (lookup.has_known_digest
                                             ? ", so the present image stays: "
                                             : ", so each node will search for it: ") +
-                                       error.message);
+                                       error.message + (lacks_route ? kSendImagesHint : ""));
     return {};
   }
   const std::string pinned = image.find('@') == image.npos ? image + "@" + entry->digest : image;
@@ -214,10 +219,9 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
   };
   for (const auto& lookup : choices.lookups) {
     const std::string& image = lookup.first;
-    // A forgotten load shows in this line.
     if (const auto origin = loaded_image_origin(*call, image);
         origin && !inputs->request.is_dry_run && image.find('@') == image.npos)
-      inputs->response.lines.push_back("Using image " + image + " " + *origin);
+      inputs->origin_lines[ImagePin::parse(image).name] = "Using image " + image + " " + *origin;
     ES_REPLY_TRY(RegistryLogin login, call,
                  decode_login(label_value(inputs->request.logins,
                                           std::string(cut_at(image, '@').first).c_str()),

@@ -11,6 +11,9 @@ struct ReleaseInputs {
   schema::ReleaseResponse response;  // what the client is told about the images
   std::vector<Volume> volumes;       // of this node, if a service has a mount
   std::multimap<std::string, NodeId> docker_volumes;  // by name; only if a stack has a new volume
+  // By the name of the service: the loaded image that it is offered.
+  std::map<std::string, OfferedBuild> builds;
+  Labels origin_lines;  // By the name of a loaded image: the line that says when it was loaded.
 };
 
 // Chooses and resolves the images, and lists the volumes. Then calls `done`, unless it has responded

@@ -12,6 +12,7 @@
 #include "services/daemon/api/documents/changes.h"
 #include "services/daemon/api/documents/network_request.h"
 #include "services/daemon/api/lookup.h"
+#include "services/daemon/api/releases/withheld_builds.h"
 #include "services/daemon/api/routes/files.h"
 #include "services/daemon/api/routes/networks.h"
 #include "services/daemon/api/routes/registries.h"
@@ -113,6 +114,7 @@ class ReleasePlanner {
         }
       }
     }
+    for (StackRelease& release : plan_.release.releases) name_images(release);
     ES_CHECK(try_command(plan_.release));
     for (const StackRelease& requested : plan_.release.releases)
       describe(*orchestrator::releases_of(draft_, requested.stack).back());
@@ -382,6 +384,20 @@ class ReleasePlanner {
     plan_.release.locations[spec.name] = one.location;
     release.services.push_back(std::move(spec));
     return {};
+  }
+
+  // Withholds builds, and says which loaded images the services get. A forgotten load shows there.
+  void name_images(StackRelease& release) {
+    std::vector<std::string>& lines = plan_.response.lines;
+    std::ranges::move(withhold_builds(draft_, inputs_, release), std::back_inserter(lines));
+    for (const ServiceSpec& spec : release.services) {
+      const ImagePin pin = ImagePin::parse(spec.task->container.image);
+      const auto build = inputs_.builds.find(spec.name);
+      const std::string line = label_value(inputs_.origin_lines, pin.name.c_str());
+      if (!line.empty() && build != inputs_.builds.end() && build->second.digest == pin.digest &&
+          std::ranges::count(lines, line) == 0)
+        lines.push_back(line);
+    }
   }
 
   // `release`: the newest of its stack in the draft, which is an old one if nothing changes.

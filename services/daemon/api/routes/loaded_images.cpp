@@ -195,6 +195,22 @@ Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
   return found;
 }
 
+std::optional<OfferedBuild> find_build(const Call& call, const std::string& name) {
+  const auto found = find_loaded_image(call, name).value_or({});
+  if (!found) return std::nullopt;
+  OfferedBuild build{ImagePin::parse(name).name, found->digest};
+  // This node's report may not be in the tables yet.
+  if (const auto own = call.storage.images().find(name);
+      own && images::is_known_by(*own, build.digest))
+    build.load_count = own->load_count;
+  const ImageCatalog catalog(*call.cluster.tables());
+  for (const ImageCatalog::Entry& one : catalog.find(build.name)) {
+    if (one.node->id != call.membership.status().node && one.image->digest == build.digest)
+      build.load_count += one.image->load_count;
+  }
+  return build;
+}
+
 std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
                                                      const std::string& reference) {
   const ImagePin pin = ImagePin::parse(reference);

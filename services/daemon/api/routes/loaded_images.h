@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "core/model/stack_release.h"
 #include "services/daemon/api/call.h"
 
 namespace es::daemon::api {
@@ -16,6 +17,10 @@ std::optional<ports::RegistryEntry> find_own_image(const Call& call, const std::
 // has from a user. Errors: kConflict if nodes have separate images for their platforms.
 Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
                                                               const std::string& reference);
+
+// Returns the loaded image that the name means, and how often users have loaded it; nothing if the
+// name means none. Pre: this node is a manager.
+std::optional<OfferedBuild> find_build(const Call& call, const std::string& name);
 
 // For a name that no registry has resolved. Returns this node's copy; or else, if all managers are
 // ready, the image on which the workers agree.

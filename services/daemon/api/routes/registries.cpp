@@ -20,6 +20,9 @@ namespace {
 constexpr size_t kMaxLoginBytes = 16 << 10;
 // Limit for a whole lookup in a registry, with retries. `docker service create` waits for it.
 constexpr Duration kLookUpTimeout = seconds(30);
+// Limit for the first response. A registry that is silent for so long has probably no route, and a
+// deploy must say that within ten seconds.
+constexpr Duration kFirstResponseTimeout = seconds(8);
 
 Result<RegistryLogin> read_login(std::string_view text) {
   if (text.size() > kMaxLoginBytes) return over_limit("the registry login is larger than 16 KiB");
@@ -182,11 +185,16 @@ void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin l
   if (call->storage.image_distribution() == nullptr) return finish(no_registries());
   const Result<std::string> reference = images::familiar_reference(image);
   if (!reference.ok()) return finish(reference.error());
-  const std::shared_ptr<Subscription> deadline = call->system.after(
-      kLookUpTimeout, [finish] { finish(Error{Errc::kTimeout, "the registry does not respond"}); });
-  call->storage.image_distribution()->resolve(
-      {*reference, std::move(login), call->host.board().platform},
-      [finish, deadline](const Result<ports::RegistryEntry>& entry) { finish(entry); });
+  ports::ImageDistribution& distribution = *call->storage.image_distribution();
+  const auto give_up = [finish] { finish(Error{Errc::kTimeout, "the registry does not respond"}); };
+  const std::shared_ptr<Subscription> deadline = call->system.after(kLookUpTimeout, give_up);
+  const std::shared_ptr<Subscription> first_deadline =
+      call->system.after(kFirstResponseTimeout, [give_up, &distribution, reference = *reference,
+                                                 before = distribution.response_count(*reference)] {
+        if (distribution.response_count(reference) == before) give_up();
+      });
+  distribution.resolve({*reference, std::move(login), call->host.board().platform},
+                       [finish, deadline, first_deadline](const auto& entry) { finish(entry); });
 }
 
 Result<RegistryLogin> login_of(const Call& call, const std::string& image) {

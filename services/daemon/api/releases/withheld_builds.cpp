@@ -1,0 +1,97 @@
+#include "services/daemon/api/releases/withheld_builds.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/base/text.h"
+#include "core/model/dependency.h"
+#include "core/orchestrator/releases/history.h"
+
+namespace es::daemon::api {
+
+namespace {
+
+ServiceSpec with_image_of(ServiceSpec spec, const ServiceSpec& running) {
+  TaskSpec& task = spec.task.own();
+  task.container.image = running.task->container.image;
+  task.placement.platforms = running.task->placement.platforms;
+  task.placement.image_platforms = running.task->placement.image_platforms;
+  return spec;
+}
+
+// Returns true if the last release has offered this build, nobody has loaded it since, and the
+// service has ended up with another one.
+bool was_taken_back(const StackRelease& last, const OfferedBuild& build, const Service& service) {
+  const ImagePin running = ImagePin::parse(service.spec.task->container.image);
+  if (running.name != build.name || running.digest.empty() || running.digest == build.digest)
+    return false;
+  const auto awaits_build = [&](const ServiceSpec& spec) {
+    return spec.name == service.spec.name &&
+           ImagePin::parse(spec.task->container.image).digest == build.digest;
+  };
+  const bool advances =
+      last.phase == ReleasePhase::kPulling || last.phase == ReleasePhase::kUpdating;
+  if (advances && std::ranges::any_of(last.services, awaits_build)) return false;
+  return std::ranges::any_of(last.offered_builds, [&](const OfferedBuild& offered) {
+    return offered.name == build.name && offered.digest == build.digest &&
+           offered.load_count >= build.load_count;
+  });
+}
+
+// A program and its migration must come from one build, so each takes the other along.
+void add_steps_and_dependents(const StackRelease& release, std::set<std::string>& changed) {
+  for (size_t count = 0; std::exchange(count, changed.size()) != changed.size();) {
+    for (const ServiceSpec& spec : release.services) {
+      for (const Dependency& step : dependencies_of(spec.task->container.labels)) {
+        if (step.condition == DependencyCondition::kCompleted &&
+            (changed.contains(spec.name) || changed.contains(step.service)))
+          changed.insert({spec.name, step.service});
+      }
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> withhold_builds(const state::Draft& draft, const ReleaseInputs& inputs,
+                                         StackRelease& release) {
+  const Releases earlier = orchestrator::releases_of(draft, release.stack);
+  const ReleaseRef good = last_good_release(earlier);
+  std::map<std::string, OfferedBuild> offered;
+  std::map<std::string, ServiceSpec> withheld;
+  std::set<std::string> changed;
+  for (const ServiceSpec& spec : release.services) {
+    const auto build = inputs.builds.find(spec.name);
+    const bool has_build = build != inputs.builds.end();
+    if (has_build) offered[build->second.name] = build->second;
+    const state::Ref<Service> service = draft.service_by_name(spec.name);
+    // A pin comes from --build, --send-images or a bundle, which all ask for the image.
+    if (service && has_build && !earlier.empty() && !release.origin.bundle &&
+        !inputs.request.pins.contains(build->second.name) &&
+        was_taken_back(*earlier.back(), build->second, *service)) {
+      ServiceSpec kept = with_image_of(spec, service->spec);
+      if (!is_same_version(kept, service->spec)) changed.insert(spec.name);
+      withheld.emplace(spec.name, std::move(kept));
+    } else if (!service || !is_same_version(spec, service->spec) || !good ||
+               !has_version(*good, spec)) {
+      changed.insert(spec.name);
+    }
+  }
+  for (const auto& [name, build] : offered) release.offered_builds.push_back(build);
+  add_steps_and_dependents(release, changed);
+  std::vector<std::string> lines;
+  for (ServiceSpec& spec : release.services) {
+    const auto kept = withheld.find(spec.name);
+    if (kept == withheld.end() || changed.contains(spec.name)) continue;
+    spec = kept->second;
+    const OfferedBuild& build = inputs.builds.at(spec.name);
+    lines.push_back("Service " + spec.name + " keeps its running image, because the build " +
+                    std::string(cut_at(build.digest, ':').second.substr(0, 12)) + " of " +
+                    build.name +
+                    " was taken back; to try it again, use --build, load it, or edit the service");
+  }
+  return lines;
+}
+
+}  // namespace es::daemon::api
