@@ -1,4 +1,5 @@
 version: "3.13"
+x-edgeswarm: {defaults: swarm}
 x-steps: &steps {parallelism: 2, delay: 1s, monitor: 1m30s, max_failure_ratio: 0.5, order: start-first}
 services:
   full:

@@ -1,5 +1,6 @@
 # Dumps the database of the stack `shop` into a volume. To run it again:
 #   edgeswarm service update --force backup_dump
+x-edgeswarm: {defaults: swarm}
 services:
   dump:
     image: postgres:15-alpine

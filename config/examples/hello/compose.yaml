@@ -1,4 +1,4 @@
-# Your own program, built on the laptop: edgeswarm stack deploy --build hello
+# Your own program, built on the laptop: edgeswarm stack deploy --build
 # docs/guide/your-program.md explains it.
 services:
   web:

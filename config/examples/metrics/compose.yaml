@@ -1,6 +1,7 @@
 # Prometheus at port 9090 collects the metrics of all boards, and shows alerts. Before the first deploy, list the boards in
 # boards.yml, and choose the one that stores the data:
 #   edgeswarm node update --label-add storage=true NODE
+x-edgeswarm: {defaults: swarm}
 services:
   prometheus:
     image: prom/prometheus

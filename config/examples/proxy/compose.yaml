@@ -1,4 +1,5 @@
 # HAProxy at port 80 of every node. A host port lets it see the addresses of clients.
+x-edgeswarm: {defaults: swarm}
 services:
   edge:
     image: haproxy:lts-alpine

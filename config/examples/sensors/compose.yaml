@@ -4,6 +4,7 @@
 #   edgeswarm device ls                                        # shows the meter's by-id name
 #   METER=/dev/serial/by-id/usb-… edgeswarm stack deploy -c compose.yaml sensors
 #   mosquitto_sub -h 192.168.1.50 -v -t '#'
+x-edgeswarm: {defaults: compose}
 services:
   broker:
     image: eclipse-mosquitto:2
@@ -47,7 +48,6 @@ services:
         stty -F /meter ${BAUD:-9600} -echo
         exec mosquitto_pub -h broker -r -t meter/reading -l </meter
 
-jobs:
   # Keeps the reading of midnight. To do that now: edgeswarm service run sensors_midnight
   midnight:
     image: eclipse-mosquitto:2
@@ -56,7 +56,9 @@ jobs:
       - |
         value=$$(mosquitto_sub -h broker -t meter/reading -C 1 -W 60)
         mosquitto_pub -h broker -r -t meter/midnight -m "$$value"
-    triggers:
-      schedule:
-        - cron: "0 0 * * *"
-          timezone: Europe/Berlin
+    restart: "no"
+    deploy:
+      mode: replicated-job
+      labels:
+        edgeswarm.schedule: "0 0 * * *"
+        edgeswarm.schedule.timezone: Europe/Berlin

@@ -1,6 +1,7 @@
 # A web server at port 8080 of every node, a database and a cache. Before the first deploy:
 #   head -c 18 /dev/urandom | base64 | edgeswarm secret create db_password -
 #   edgeswarm node update --label-add storage=true NODE
+x-edgeswarm: {defaults: swarm}
 x-check: &check
   interval: 10s
   start_period: 2m

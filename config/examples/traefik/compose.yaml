@@ -4,6 +4,7 @@
 #   curl -k -H 'Host: app.example' https://FLOATING-ADDRESS/
 #
 # With :ro, Traefik can change nothing and gets no secret, but it can read the variables and logs of all services.
+x-edgeswarm: {defaults: swarm}
 services:
   traefik:
     image: traefik:v3.7

@@ -1,10 +1,13 @@
 #include "services/client/compose/compose_defaults.h"
 
-#include "core/base/text.h"
+#include <algorithm>
+
 #include "core/model/container_name.h"
 #include "core/model/health.h"
-#include "core/model/mount.h"
+#include "core/model/job_schedule.h"
 #include "core/model/stack.h"
+#include "services/client/compose/affinity.h"
+#include "services/client/compose/extension.h"
 #include "services/client/console/document.h"
 #include "services/client/spec/flag.h"
 
@@ -12,39 +15,35 @@ namespace es::client::compose {
 
 namespace {
 
-// Returns what shows that the service takes the others to be on its host; null if nothing does.
-const char* single_host_sign(const Value& service, const Json& spec) {
-  for (const Json& network : value_at(spec, "/TaskTemplate/Networks")) {
-    if (text_at(network, "/Target") == "host") return "the host's network";
-  }
-  for (const Json& mount : value_at(spec, "/TaskTemplate/ContainerSpec/Mounts")) {
-    const std::string source = normalized_path(text_at(mount, "/Source"));
-    if (source.ends_with("/docker.sock") || source == "/var/run" || source == "/run")
-      return "Docker's socket";
-  }
-  return service["pid"].text == "host"   ? "the host's processes"
-         : service["ipc"].text == "host" ? "the host's IPC"
-                                         : nullptr;
-}
-
-// On two nodes, the replicas would each have their own data, and nothing would show that.
-bool replicas_share_data(const Json& spec) {
-  if (number_at(spec, "/Mode/Replicated/Replicas") < 2) return false;
-  for (const Json& mount : value_at(spec, "/TaskTemplate/ContainerSpec/Mounts")) {
-    if (text_at(mount, "/Source").empty()) continue;
-    if (text_at(mount, "/Type") == "volume" || !flag_at(mount, "/ReadOnly")) return true;
-  }
-  return false;
+// Returns the first key of the service that Docker Compose does not act on; null if there is none.
+// The keys that tune a release or schedule a job do not count, because our own guide teaches them.
+const Value* find_swarm_key(const Value& service) {
+  const Value& deploy = service["deploy"];
+  const auto is_foreign = [](const Value& label) { return !label.key.starts_with("edgeswarm."); };
+  if (deploy["mode"] && deploy["mode"].text != "replicated" &&
+      deploy["labels"].find(kScheduleLabel) == nullptr)
+    return &deploy["mode"];
+  if (std::ranges::any_of(deploy["labels"].children, is_foreign)) return &deploy["labels"];
+  if (deploy["placement"]) return &deploy["placement"];
+  return deploy["endpoint_mode"] ? &deploy["endpoint_mode"] : nullptr;
 }
 
 // Compose would not restart a program that fails, but in the field, nobody else does.
-void set_restart_policy(const Value& service, Json& spec) {
+void set_restart_policy(Project& project, const Value& service, Json& spec) {
   constexpr const char* kCondition = "/TaskTemplate/RestartPolicy/Condition";
-  if (!spec["Mode"].contains("Replicated")) return;
-  const bool is_step = !text_at(spec, kCondition).empty();
-  if (service["restart"].text.empty())
+  if (!spec["Mode"].contains("Replicated") && !spec["Mode"].contains("Global")) return;
+  const Value& condition = service["deploy.restart_policy.condition"];
+  if (!condition && service["restart"].text.empty()) {
+    // Only apply_start_order() can have set this condition.
+    const bool is_step = text_at(spec, kCondition) == "on-failure";
     spec["TaskTemplate"]["RestartPolicy"]["Condition"] = is_step ? "none" : "on-failure";
-  if (text_at(spec, kCondition) == "none" || service["restart"].text.starts_with("on-failure:"))
+  } else if (condition && condition.text != "on-failure" &&
+             text_at(spec, kCondition) == "on-failure") {
+    project.warnings.push_back(condition.diagnostic(
+        "another service waits for this one to complete, so it is restarted only on failure"));
+  }
+  if (text_at(spec, kCondition) == "none" ||
+      number_at(spec, "/TaskTemplate/RestartPolicy/MaxAttempts") > 0)
     container(spec)["Labels"][kRestartInterruptedLabel] = "true";
 }
 
@@ -64,37 +63,28 @@ void name_containers(Project& project, const Value& service, Json& labels) {
 
 }  // namespace
 
+void note_swarm_keys(Project& project) {
+  if (project.document[kExtensionKey]["defaults"]) return;
+  for (const Value& service : project.document["services"].children) {
+    const Value* const key = find_swarm_key(service);
+    if (key == nullptr) continue;
+    return project.notes.push_back("Using Compose's defaults, although only Swarm knows " +
+                                   key->path +
+                                   "; if the file was written for Swarm, add the line "
+                                   "`x-edgeswarm: {defaults: swarm}`");
+  }
+}
+
 Status apply_compose_defaults(Project& project, std::vector<StackObject>& services) {
-  ES_CHECK(check_keys(project.document["x-edgeswarm"], "spread"));
-  ES_TRY(const bool spreads, bool_of(project.document["x-edgeswarm.spread"]));
-  std::vector<std::string> names;
-  std::vector<StackObject*> members;
-  std::string reason;
   for (StackObject& one : services) {
-    const Value& service =
-        *project.document["services"].find(one.name.substr(project.name.size() + 1));
-    if (project.follows_swarm(service)) continue;
-    set_restart_policy(service, one.spec);
+    if (project.follows_swarm()) break;
+    const Value& service = definition_of(project, one);
+    set_restart_policy(project, service, one.spec);
     name_containers(project, service, container(one.spec)["Labels"]);
-    names.push_back(service.key);
-    members.push_back(&one);
     // Compose only labels a container as unhealthy, so its users never learn that a check is too strict.
     container(one.spec)["Labels"].emplace(kUnhealthyLabel, "report");
-    if (const char* const sign = single_host_sign(service, one.spec))
-      reason = service.key + " uses " + sign;
   }
-  if (spreads) return {};
-  for (StackObject* one : members) {
-    Json& labels = container(one->spec)["Labels"];
-    if (!reason.empty())
-      labels.emplace(kAffinityLabel, project.name);
-    else if (replicas_share_data(one->spec))
-      labels.emplace(kAffinityLabel, one->name);
-  }
-  if (!reason.empty() && names.size() > 1)
-    project.notes.push_back("Keeping " + joined_with(names, ", ") + " on one node, because " +
-                            reason + "; `x-edgeswarm: {spread: true}` lets them spread");
-  return {};
+  return apply_affinity(project, services);
 }
 
 }  // namespace es::client::compose

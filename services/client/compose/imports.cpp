@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "services/client/compose/build_arguments.h"
+#include "services/client/compose/extension.h"
 #include "services/client/compose/keys.h"
 
 namespace es::client::compose {
@@ -83,6 +84,11 @@ class Importer {
     Value whole;
     for (const Value& entry : one_or_many(own["include"])) {
       ES_TRY(Value more, included(project, entry, depth + 1));
+      // One line in an included file must not change the meaning of all other services.
+      if (asks_for_swarm(more) && !asks_for_swarm(own))
+        return entry.make_error(
+            "this file asks for Swarm's defaults, which apply to the whole stack; add "
+            "`x-edgeswarm: {defaults: swarm}` here, too, or remove it there");
       merge_into(whole, std::move(more));
     }
     own.erase("include");

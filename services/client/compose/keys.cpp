@@ -42,7 +42,7 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services", "build*", kTranslated,
      "to the image that Compose would name, which --build makes"},
     {"services", "container_name", kTranslated,
-     "to an alias and, unless the service follows Swarm, the container's name"},
+     "to an alias and, unless the file asks for Swarm's defaults, the container's name"},
     {"services", "links*", kTranslated, "to aliases in the service's networks"},
     {"services", "network_mode", kTranslated,
      "host and none to these networks, bridge to the stack's default network; "
@@ -50,7 +50,7 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services", "cpus cpu_period cpu_quota mem_limit mem_reservation pids_limit", kTranslated,
      "to deploy.resources"},
     {"services", "restart", kTranslated,
-     "to deploy.restart_policy; the default is on-failure, or as in Swarm"},
+     "to deploy.restart_policy; the default is on-failure, or any with Swarm's defaults"},
     {"services", "scale", kTranslated, "to deploy.replicas"},
     {"services", "uts", kTranslated, "host gives the task the node's host name"},
     {"services", "annotations", kIgnored, "use labels"},

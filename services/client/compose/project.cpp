@@ -12,6 +12,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/compose/dotenv.h"
+#include "services/client/compose/extension.h"
 #include "services/client/compose/imports.h"
 #include "services/client/compose/keys.h"
 #include "services/client/spec/values.h"
@@ -94,22 +95,55 @@ std::string override_key(const Value& list, const Value& entry) {
              : entry.text;
 }
 
-// Compose has resources, too. The others are how a plain Compose file tunes a release, or asks for a
-// mirror, and that must not change its other rules.
-bool is_swarm_key(const Value& key) {
-  if (key.key == "labels")
-    return !std::ranges::all_of(
-        key.children, [](const Value& label) { return label.key.starts_with("edgeswarm."); });
-  return key.key != "resources" && key.key != "update_config" && key.key != "rollback_config";
+// Compose keeps only these characters of the name of a directory.
+std::string normalized_project_name(std::string_view text) {
+  std::string plain;
+  for (const char c : lowered(text)) {
+    if (is_alphanumeric(c) || (!plain.empty() && (c == '-' || c == '_'))) plain += c;
+  }
+  return plain;
 }
 
-bool has_swarm_keys(const Value& service) {
-  return std::ranges::any_of(service["deploy"].children, is_swarm_key);
-}
+struct ProjectFile {
+  std::string text;
+  std::string name;  // for messages
+};
 
-bool is_written_for_swarm(const Value& document) {
-  return cut_at(document["version"].text, '.').first == "3" &&
-         std::ranges::any_of(document["services"].children, has_swarm_keys);
+// Sets the directory, the variables and the name of `project`, and returns its files unparsed.
+Result<std::vector<ProjectFile>> open_project(const std::vector<std::string>& paths,
+                                              const std::vector<std::string>& env_files,
+                                              Project& project) {
+  char here[PATH_MAX];
+  if (getcwd(here, sizeof here) == nullptr)
+    return os::os_error("cannot find the working directory");
+  project.directory = here;
+  project.directory = project.absolute(paths.front() + "/..");
+  for (char** one = environ; *one != nullptr; ++one)
+    project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
+  ES_CHECK(project.add_variables(env_files));
+  project.variables.emplace("PWD", here);  // sudo removes it
+  constexpr const char* kNameVariable = "COMPOSE_PROJECT_NAME";
+  if (project.name.empty() && project.variables.contains(kNameVariable))
+    project.name = project.variables.at(kNameVariable);
+  const bool takes_key = project.name.empty();
+  std::vector<ProjectFile> files;
+  for (const std::string& path : paths) {
+    ES_TRY(const std::string text, read_input(path, kMaxFileBytes + 1));
+    files.push_back({text, path == "-" ? "standard input" : path});
+    if (!takes_key) continue;
+    // The files may use the variable, so the name must be known before they are read as a whole.
+    std::vector<std::string> unused;
+    ES_TRY(const Value document, read_yaml(text, files.back().name, &unused));
+    Value key = document["name"];
+    ES_CHECK(interpolate(key, project.variables, unused));
+    if (key) project.name = key.text;
+  }
+  project.is_named_by_directory = project.name.empty();
+  if (project.is_named_by_directory)
+    project.name =
+        normalized_project_name(project.directory.substr(project.directory.rfind('/') + 1));
+  project.variables.emplace(kNameVariable, project.name);
+  return files;
 }
 
 }  // namespace
@@ -150,16 +184,15 @@ Result<Value> Project::parse(std::string_view text, const std::string& file) {
   ES_TRY(Value added, read_yaml(text, file, &repeated));
   // Compose 1 and balena, whose files have a version, take the last of repeated keys.
   for (const std::string& message : repeated) {
-    if (!added["version"] || is_written_for_swarm(added)) return invalid(message);
+    if (!added["version"] || asks_for_swarm(added)) return invalid(message);
     warnings.push_back(message + "; as in Compose 1, the last one counts");
   }
   if (!added) added.kind = kMapping;  // An override or an included file may have only comments.
   if (added.kind != kMapping)
     return added.make_error("a compose file must be a mapping with the key services");
-  std::erase_if(added.children, [](const Value& one) {
-    return one.key.starts_with("x-") && one.key != "x-edgeswarm";
-  });
+  std::erase_if(added.children, [](const Value& one) { return is_foreign_extension(one.key); });
   ES_CHECK(interpolate(added, variables, warnings));
+  ES_CHECK(check_extensions(added));
   ES_CHECK(check_section(added, "", warnings));
   for (const Value& section : added.children) {
     if (section.key.ends_with('s') && section && section.kind != kMapping)
@@ -188,12 +221,7 @@ Status Project::add_variables(std::vector<std::string> paths) {
   return {};
 }
 
-void Project::find_swarm_services() {
-  for (const Value& service : document["services"].children) {
-    if (has_swarm_keys(service) || is_written_for_swarm(document))
-      swarm_services.insert(service.key);
-  }
-}
+bool Project::follows_swarm() const { return asks_for_swarm(document); }
 
 std::vector<std::string> Project::compose_names() const {
   const auto variable = variables.find("COMPOSE_PROJECT_NAME");
@@ -201,10 +229,7 @@ std::vector<std::string> Project::compose_names() const {
   for (const std::string& text :
        {name, variable == variables.end() ? "" : variable->second, document["name"].text,
         directory.substr(directory.rfind('/') + 1)}) {
-    std::string plain;
-    for (const char c : lowered(text)) {
-      if (is_alphanumeric(c) || (!plain.empty() && (c == '-' || c == '_'))) plain += c;
-    }
+    const std::string plain = normalized_project_name(text);
     if (!plain.empty() && std::ranges::count(names, plain) == 0) names.push_back(plain);
   }
   return names;
@@ -242,31 +267,35 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
                              const std::vector<std::string>& env_files) {
   Project project;
   project.name = std::move(name);
-  char here[PATH_MAX];
-  if (getcwd(here, sizeof here) == nullptr)
-    return os::os_error("cannot find the working directory");
-  project.directory = here;
-  project.directory = project.absolute(paths.front() + "/..");
-  for (char** one = environ; *one != nullptr; ++one)
-    project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
-  ES_CHECK(project.add_variables(env_files));
-  project.variables.emplace("PWD", here);  // sudo removes it
-  constexpr const char* kNameVariable = "COMPOSE_PROJECT_NAME";
-  if (project.name.empty() && project.variables.contains(kNameVariable))
-    project.name = project.variables.at(kNameVariable);
-  const bool takes_key = project.name.empty();
-  std::vector<std::pair<std::string, std::string>> files;  // the text, and the name for messages
-  for (const std::string& path : paths) {
-    ES_TRY(const std::string text, read_input(path, kMaxFileBytes + 1));
-    files.emplace_back(text, path == "-" ? "standard input" : path);
-    // The files may use the variable, so the name must be known before they are read as a whole.
-    std::vector<std::string> unused;
-    Value key = takes_key ? read_yaml(text, path, &unused).value_or({})["name"] : Value();
-    if (key && interpolate(key, project.variables, unused).ok()) project.name = key.text;
-  }
-  project.variables.emplace(kNameVariable, project.name);
-  for (const auto& [text, file] : files) ES_CHECK(project.add_file(text, file));
+  ES_TRY(const std::vector<ProjectFile> files, open_project(paths, env_files, project));
+  for (const ProjectFile& file : files) ES_CHECK(project.add_file(file.text, file.name));
   return project;
+}
+
+std::vector<std::string> find_default_files() {
+  char here[PATH_MAX];
+  if (getcwd(here, sizeof here) == nullptr) return {};
+  std::string directory;
+  for (size_t levels = split_nonempty(here, '/').size() + 1; levels > 0; --levels) {
+    for (const char* stem : {"compose", "docker-compose"}) {
+      for (const char* extension : {".yaml", ".yml"}) {
+        std::vector<std::string> files{directory + stem + extension};
+        if (!os::exists(files[0])) continue;
+        if (const std::string more = directory + stem + ".override" + extension; os::exists(more))
+          files.push_back(more);
+        return files;
+      }
+    }
+    directory += "../";
+  }
+  return {};
+}
+
+Result<std::string> find_project_name() {
+  const std::vector<std::string> paths = find_default_files();
+  Project project;
+  if (!paths.empty()) ES_CHECK(open_project(paths, {}, project));
+  return project.name;
 }
 
 Result<bool> bool_of(const Value& value) {

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include <set>
 #include "services/client/compose/interpolation.h"
 
 namespace es::client::compose {
@@ -17,8 +16,8 @@ struct Project {
   Value document;
   std::vector<std::string> warnings;
   std::vector<std::string> notes = {};  // what a deploy tells about its decisions
-  std::set<std::string> swarm_services = {};
-  std::string in_place_node = {};  // the ID of the node that has `directory`, with --in-place
+  std::string in_place_node = {};       // the ID of the node that has `directory`, with --in-place
+  bool is_named_by_directory = false;   // no argument, variable or key has given the name
 
   // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
   // mappings and other lists. `file` is its name in messages. Errors: kInvalid.
@@ -29,11 +28,9 @@ struct Project {
   // Adds the variables that are not set yet from these files; if there are none, from `.env` in
   // `directory`, if it exists. Errors: kInvalid, kNotFound, kIo.
   Status add_variables(std::vector<std::string> paths);
-  // Returns true if the service has the defaults of Swarm, and false for those of Compose. This is the
-  // only test for that (docs/decisions/0078). Pre: find_swarm_services() was called.
-  bool follows_swarm(const Value& service) const { return swarm_services.contains(service.key); }
-  // Call this before profiles and jobs change the services.
-  void find_swarm_services();
+  // Returns true if the files ask for the defaults of Swarm, and false for those of Compose. This is
+  // the only test for that (docs/decisions/0078).
+  bool follows_swarm() const;
 
   // Returns `path` as an absolute path without "~", "." and "..".
   std::string absolute(const std::string& path) const;
@@ -48,10 +45,17 @@ struct Project {
 
 // Loads and merges the files of the stack `name`; "-" is standard input. Takes variables from the
 // environment, or else from `env_files`, by default `.env` beside the first file. An empty name is
-// replaced by COMPOSE_PROJECT_NAME or the key `name`, if one is set. Pre: `paths` is not empty.
-// Errors: kInvalid, kNotFound, kIo.
+// replaced as Compose does it: by COMPOSE_PROJECT_NAME, the key `name`, or the name of the directory.
+// It stays empty if that has no letter or digit. Pre: `paths` is not empty. Errors: kInvalid, kNotFound, kIo.
 Result<Project> load_project(const std::vector<std::string>& paths, std::string name,
                              const std::vector<std::string>& env_files = {});
+
+// Returns the files that Docker Compose reads without -f: those of the working directory, or of the
+// nearest parent that has one. Empty if there is none.
+std::vector<std::string> find_default_files();
+// Returns the name that load_project() would give the default files; empty if there is none. It
+// needs no variables apart from those in the name. Errors: those of load_project().
+Result<std::string> find_project_name();
 
 // Merges a value of a later file into that of an earlier one (Compose specification, "Merge").
 void merge_into(Value& base, Value later);

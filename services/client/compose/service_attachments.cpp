@@ -192,12 +192,12 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   const bool must_exist = value["bind.create_host_path"] && !is_created;
   if (is_relative && must_exist && !os::exists(project_.absolute(source)))
     return value.make_error(source + " does not exist; create it, or remove create_host_path");
-  if ((is_relative || !project_.follows_swarm(service_)) && !project_.in_place_node.empty())
+  if ((is_relative || stays_in_place()) && !project_.in_place_node.empty())
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
   for (Json& mount : container()["Mounts"]) {
     if (mount["Target"] != target) continue;
     if (!is_relative || !project_.in_place_node.empty())
-      return !must_exist && (is_created || is_relative || !project_.follows_swarm(service_))
+      return !must_exist && (is_created || is_relative || !project_.follows_swarm())
                  ? allow_creation(value, mount)
                  : Status();
     const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/task_settings.h"
+#include "services/client/compose/extension.h"
 #include "services/client/compose/keys.h"
 #include "services/client/console/document.h"
 #include "services/client/spec/flag.h"
@@ -137,10 +138,12 @@ Result<Json> ServiceBuilder::build() {
     default_network.key = "default";
     ES_CHECK(read_network(default_network, "network"));
   }
-  if (!project_.in_place_node.empty() && !project_.follows_swarm(service_) &&
+  if (!project_.in_place_node.empty() && stays_in_place() &&
       (mode == "host" || service_["devices"]))
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, service_));
   escape_templates();
+  ES_TRY(const Labels mirror, mirror_labels_of(service_, service_["deploy.labels"]));
+  for (const auto& [label, text] : mirror) spec_["Labels"][label] = text;
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
   container()["Labels"][kStackLabel] = project_.name;
@@ -191,6 +194,10 @@ void ServiceBuilder::sort_lists() {
   sort(container(), "Configs", "/ConfigName");
   sort(spec_["TaskTemplate"], "Networks", "/Target");
   sort(spec_["EndpointSpec"], "Ports", "/PublishedPort");
+}
+
+bool ServiceBuilder::stays_in_place() const {
+  return !project_.follows_swarm() && !service_["deploy.mode"].text.starts_with("global");
 }
 
 Json& ServiceBuilder::container() { return client::container(spec_); }

@@ -46,6 +46,8 @@ class ServiceBuilder {
 
   Status check(const Value& map, const std::string& section);
   void sort_lists();
+  // With --in-place, returns true if the host's paths, devices and network mean those of that node.
+  bool stays_in_place() const;
   Json& container();
   Status set(std::string_view flag, const std::string& text, const Value& from);
 

@@ -2,6 +2,7 @@
 
 #include "core/base/text.h"
 #include "services/client/compose/build_arguments.h"
+#include "services/client/compose/extension.h"
 #include "services/client/compose/keys.h"
 #include "services/client/compose/service_builder.h"
 #include "services/client/spec/values.h"
@@ -39,6 +40,8 @@ Result<Json> object_of(const Value& map) {
 
 Result<Json> labels_of(const Project& project, const Value& definition) {
   ES_TRY(Json labels, object_of(definition["labels"]));
+  ES_TRY(const Labels mirror, mirror_labels_of(definition, definition["labels"]));
+  for (const auto& [label, text] : mirror) labels[label] = text;
   labels[kStackLabel] = project.name;
   return labels;
 }

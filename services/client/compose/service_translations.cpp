@@ -155,7 +155,7 @@ Status ServiceBuilder::read_variable_file(const Value& value, const char* flag) 
   ES_TRY(const bool is_required, bool_of(value["required"]));
   const std::string file = project_.absolute(path.text);
   if (value["required"] && !is_required && !os::exists(file)) return {};
-  if (std::string_view(flag) == "env" && (format || (is_short && project_.follows_swarm(service_))))
+  if (std::string_view(flag) == "env" && (format || (is_short && project_.follows_swarm())))
     return read_path(path, "env-file");
   const auto text = os::read_file(file, kMaxFileBytes);
   if (!text.ok()) return value.make_error(text.error().message);

@@ -172,7 +172,7 @@ void pull_steps_with_their_services(const Project& project, std::vector<StackObj
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
-  project.find_swarm_services();
+  note_swarm_keys(project);
   ES_CHECK(convert_jobs_to_services(project));
   ES_CHECK(apply_profiles(project));
   remove_empty_driver_options(project.document);

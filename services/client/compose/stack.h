@@ -10,6 +10,11 @@ namespace es::client::compose {
 
 using schema::StackObject;
 
+// Returns the entry below `services` from which `service` was made.
+inline const Value& definition_of(const Project& project, const StackObject& service) {
+  return *project.document["services"].find(service.name.substr(project.name.size() + 1));
+}
+
 // Returns the objects in dependency order. Reads the files of secrets and configs. Errors:
 // kInvalid.
 Result<std::vector<StackObject>> plan_stack(Project& project);

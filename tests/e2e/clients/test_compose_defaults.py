@@ -1,4 +1,4 @@
-"""What a service that follows Compose does on two boards."""
+"""What a service with Compose's defaults does on two boards."""
 import json
 import os
 import subprocess
@@ -9,7 +9,7 @@ from lib.lab import CACHE
 from lib.status import wait_problem
 from lib.waiting import expect_unchanged, wait_for
 
-RESOURCES, REPLICAS = {"deploy": {"resources": {"limits": {"memory": "64M"}}}}, {"deploy": {"replicas": 1}}
+QUICKLY = {"update_config": {"monitor": "100ms"}}
 
 
 @pytest.fixture(scope="module")
@@ -27,11 +27,46 @@ def deploy(board, name, services, *flags, **top):
     return result.returncode, result.stdout + result.stderr
 
 
-@pytest.mark.parametrize("version, first, expected", [("3.8", RESOURCES, "Compose Compose"), ("3.8", REPLICAS, "Swarm Swarm"),
-                                                      ("2.4", REPLICAS, "Swarm Compose")])
-def test_rule(board, version, first, expected):
-    _, said = deploy(board, "r", {"a": first, "b": {}}, "--dry-run", version=version)
-    assert [line.split()[-1] for line in said.splitlines() if " follows " in line] == expected.split()
+def on(board, **keys):
+    return {"deploy": {"placement": {"constraints": [f"node.hostname=={board}"]}}, **keys}
+
+
+def test_second_replica_sees_the_files_and_leaves_the_others_alone(lab, board):
+    lab.write("app.env", 'PASSWORD="correct horse"\n')
+
+    def with_replicas(count):
+        web = {"volumes": ["uploads:/uploads"], "deploy": {"replicas": count, **QUICKLY}}
+        return deploy(board, "r", {"web": web, "db": {"env_file": "app.env", "deploy": QUICKLY}}, version="3.8", volumes={"uploads": {}})
+    assert with_replicas(1)[0] == 0
+    board.es("exec", "r_web", "touch", "/uploads/photo")
+    database = board.running("r_db")[0]["ID"]
+    code, said = with_replicas(2)
+    assert code == 0 and "Keeping the replicas of web on one node" in said, said
+    assert [board.es("exec", f"r_web.{slot}", "ls", "/uploads") for slot in (1, 2)] == ["photo", "photo"]
+    assert (board.running("r_db")[0]["ID"], board.es("exec", "r_db", "sh", "-c", "echo $PASSWORD")) == (database, "correct horse")
+    board.es("stack", "rm", "r")
+
+
+def test_constraints_without_a_common_board(board):
+    services = {"a": on("m1", pid="host"), "b": on("w1")}
+    code, said = deploy(board, "c", services, "--dry-run")
+    assert code == 1 and "no node meets all their constraints" in said and "spread: true" in said, said
+    assert deploy(board, "c", services, "--dry-run", **{"x-edgeswarm": {"spread": True}})[0] == 0
+    assert deploy(board, "c", services | {"b": on("not-yet")}, "--dry-run")[0] == 0
+
+
+def test_mirror_in_the_file(board):
+    def with_mirror(age):
+        service = {"volumes": ["data:/data"], "x-edgeswarm": {"mirror": age}, "deploy": QUICKLY}
+        assert deploy(board, "m", {"db": service}, volumes={"data": {}})[0] == 0
+
+    def mirrors():
+        return board.get("/edgeswarm/v1/volumes/m_data/copies")[0].get("Mirrors", [])
+    with_mirror("5m")
+    wait_for("a mirror", mirrors)
+    with_mirror("off")
+    wait_for("its end", lambda: not mirrors())
+    board.es("stack", "rm", "m")
 
 
 @pytest.mark.parametrize("sign", [{"network_mode": "host"}, {"pid": "host"}, {"ipc": "host"}, {"volumes": ["/var/run/docker.sock:/s"]}])

@@ -16,11 +16,11 @@ SCRIPT = ("echo up; echo $WHO >/data/index.html; httpd -h /data; trap 'echo relo
           "while :; do sleep 1d & wait; done").replace("$", "$$")
 
 
-def deploy(lab, stack, **services):
+def deploy(lab, stack, defaults="compose", **services):
     common = {"image": "busybox", "command": ["sh", "-c", SCRIPT], "environment": {"WHO": stack}, "volumes": ["/data"],
               "deploy": {"update_config": {"monitor": "1s"}}}
     project = {"services": {name: common | keys for name, keys in services.items()},
-               "networks": {"default": {"name": "shared", "external": True}}}
+               "networks": {"default": {"name": "shared", "external": True}}, "x-edgeswarm": {"defaults": defaults}}
     done = lab["m1"].call("stack", "deploy", "-c", lab.write(f"{stack}/compose.yaml", json.dumps(project)), stack, timeout=120)
     assert done.returncode == 0, done.stderr
     return done.stderr
@@ -45,8 +45,8 @@ def test_names(lab):
     manager, worker = lab.form(("m1",), ("w1",)), lab["w1"]
     manager.es("network", "create", "shared")
     manager.es("node", "update", "--availability", "pause", "m1")
-    deploy(lab, "shop", db={"container_name": "postgres", "restart": "no"}, web={"scale": 2},
-           swarm={"container_name": "alias", "deploy": {"replicas": 1}})
+    deploy(lab, "shop", db={"container_name": "postgres", "restart": "no"}, web={"scale": 2})
+    deploy(lab, "shop", defaults="swarm", swarm={"container_name": "alias"})
     manager.es("node", "update", "--availability", "active", "m1")
     assert [name.split(".")[0] for name in names(worker)] == ["postgres", "shop-web-1", "shop-web-2", "shop_swarm"]
     for query in ("label=com.docker.compose.service=db", "name=^/postgres$", "name=shop_db"):

@@ -70,16 +70,6 @@ def test_moved_tag_arrives_only_when_asked_for(lab):
     assert "migrated to 20" in lab["m1"].es("service", "logs", "i_migrate")
 
 
-@pytest.mark.parametrize("keys, rules", [
-    ({"update_config": {"order": "start-first"}, "rollback_config": {"order": "stop-first"}}, "Compose"),
-    ({"labels": ["edgeswarm.volume.mirror=10s"]}, "Compose"),
-    ({"labels": {"edgeswarm.volume.mirror": "10s", "traefik.enable": "true"}}, "Swarm"),
-    ({"replicas": 1}, "Swarm")])
-def test_which_keys_make_a_file_follow_swarm(lab, keys, rules):
-    path = project(lab, "k", {"one": service(deploy=keys), "other": service()}, version="3.8")
-    assert lab["m1"].es("stack", "deploy", "--dry-run", "-c", path).count(f"follows {rules}") == 2
-
-
 def test_failed_trial(lab):
     """The pruned service returns with its secret and its anonymous volume, and `status` tells until the owner answers."""
     board = lab["m1"]

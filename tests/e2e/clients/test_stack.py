@@ -15,6 +15,7 @@ pytestmark = [pytest.mark.story, pytest.mark.docker(26)]
 
 # A web server needs a second to start. It responds with its version, its config and the response of the database.
 STACK = """
+x-edgeswarm: {defaults: swarm}
 services:
   web:
     image: IMAGE

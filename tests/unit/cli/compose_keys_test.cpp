@@ -152,7 +152,7 @@ TEST_CASE("keys become other settings of the task") {
   const std::string binds =
       "image: a, volumes: ['/a:/a', '/b:/b:ro', '/run/dbus:/c', '/run/d:/d', '/run/media/e:/e']";
   const std::string label = "/TaskTemplate/ContainerSpec/Labels/edgeswarm.create-host-paths";
-  CHECK(translated(binds + ", deploy: {placement: {max_replicas_per_node: 1}}", label) == "null");
+  CHECK(translated(binds + "}\nx-edgeswarm: {defaults: swarm", label) == "null");
   CHECK(translated(binds, label) == R"("/a,/b,/run/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
