@@ -128,11 +128,14 @@ ROWS = (
         "The owners on your computer mean nothing on a board.", lambda one: "'user'" in str(one.day)),
     Row(r"process after edit keys: same \| new",
         "When a stack begins or ceases to use the host's network, processes or IPC, its other services restart, too.",
-        "They [share a board](compose-files.md#as-compose-or-as-swarm) while it does.",
+        "They [share a board](compose-files.md#composes-defaults) while it does.",
         lambda one: uses_the_host(one.day[-2]) != uses_the_host(one.day[-1])),
     Row(r"process after edit keys: (new, )?same \| new",
-        "When `scale` of a service with data rises above 1, or returns to it, its first replica restarts, too.",
+        "When the number of replicas of a service with data rises above 1, or returns to it, its first replica restarts, too.",
         "Its replicas share a board while there are several.", lambda one: "scale" in edited_keys(one) and "volumes" in one.keys),
+    Row(r"process after edit keys: (same|new, same) \| new",
+        "A service moves to another board, and so restarts, when its board does not meet its new placement constraints.",
+        "Compose has one host, and ignores constraints.", lambda one: "constraints" in edited_keys(one)),
     Row(r"mode (/mnt/config|/run/secrets/password): -rw-r--r-- \| -r--r--r--",
         "A config or secret has the mode 0444 unless `mode` is set. With Compose, it has that of its file.",
         "This is the default of the Compose specification. It is read-only in both."),
@@ -174,6 +177,8 @@ def uses_the_host(step):
 
 def edited_keys(difference):
     old, new = difference.day[-2]["document"]["services"][difference.service], difference.keys
+    old, new = ({**keys, "scale": keys.get("scale", keys["deploy"].get("replicas", 1)), "constraints": keys["deploy"].get("placement"),
+                 "deploy": None} for keys in (old, new))
     old, new = ({**keys, "volumes": sorted(keys.get("volumes", ())), "restart": keys.get("restart", "").replace("unless-stopped", "always")}
                 for keys in (old, new))
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}

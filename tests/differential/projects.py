@@ -33,6 +33,9 @@ PROCESS = (
 )
 LIFE = (
     {"restart": "always"}, {"restart": "on-failure"}, {"restart": "no"}, {"restart": None}, {"pull_policy": "always"},
+    {"deploy": {"replicas": 2}}, {"deploy": {"replicas": 2}, "/version": "3.8"}, {"/version": "3.8"},
+    {"deploy": {"placement": {"constraints": ["node.platform.os == linux"]}}},
+    {"deploy": {"placement": {"constraints": ["node.role == manager"]}}},
     {"scale": 2}, {"stop_signal": "SIGUSR1", "stop_grace_period": "3s"}, {"profiles": ["debug"]},
     {"healthcheck": {"test": "true", "interval": "1s"}},
     {"depends_on": {"app": {"condition": "service_started"}}}, {"depends_on": {"app": {"condition": "service_healthy"}}},
@@ -82,6 +85,10 @@ def merged(old, new):
     return new
 
 
+def replica_count(service):
+    return service.get("scale", service.get("deploy", {}).get("replicas", 1))
+
+
 def conflicting_keys(name, service, first):
     """The keys that Compose would refuse beside the others. `first` is the service that links and dependencies name."""
     if name == SERVICES[0]:
@@ -109,10 +116,12 @@ def document_of(fragments_by_service):
         for fragment in (BASE, *fragments):
             service = services[name] = merged(service, json.loads(json.dumps(fragment).replace("@", name).replace("#", str(number))))
         top = merged(top, {key[1:]: service.pop(key) for key in list(service) if key.startswith("/")})
-        if service.get("network_mode") == GUEST and (number == 0 or "scale" in services[SERVICES[0]]):
+        if service.get("network_mode") == GUEST and (number == 0 or replica_count(services[SERVICES[0]]) > 1):
             del service["network_mode"]
         for key in list(conflicting_keys(name, service, services[SERVICES[0]])):
             service.pop(key, None)
+            if key == "scale":
+                service["deploy"].pop("replicas", None)
     return merged({"services": services}, top)
 
 
