@@ -77,8 +77,7 @@ Result<std::vector<WantedImage>> wanted_images(const compose::Project& project,
              images::familiar_reference(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image")));
       if (!seen.insert(name).second || !(takes_built ? options.builds : options.sends_images))
         continue;
-      const compose::Value& service =
-          *project.document["services"].find(one.name.substr(project.name.size() + 1));
+      const compose::Value& service = compose::definition_of(project, one);
       WantedImage wanted{{}, one.location, {}, compose::platforms_of_service(service)};
       if (wanted.platforms.empty()) wanted.platforms = platforms;
       if (const auto only =

@@ -9,6 +9,7 @@
 #include <sstream>
 #include <thread>
 
+#include "core/base/text.h"
 #include "doctest/doctest.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/timer.h"
@@ -207,12 +208,10 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
         .out;
   };
   CHECK(deploy("one", "--dry-run") ==
-        "Service s_a follows Compose\n"
         "Would create network s_default\nWould create secret s_k\nWould create service s_a\n");
   deploy("one");
-  CHECK(deploy("one", "--dry-run") == "Service s_a follows Compose\nNothing would change.\n");
+  CHECK(deploy("one", "--dry-run") == "Nothing would change.\n");
   CHECK(deploy("two", "--dry-run") ==
-        "Service s_a follows Compose\n"
         "Would update secret s_k\n  new content\nWould update service s_a\n  secret s_k\n");
   CHECK(versions() == 1);
   deploy("two");
@@ -239,7 +238,9 @@ TEST_CASE("a changed network or mode is refused before anything changes") {
        "network s_default exists, and differs in labels, internal;"},
       {"services: {a: {image: b}}\nnetworks: {default: {ipam: {config: [{subnet: 10.99.0.0/24}]}}}",
        "differs in ipam;"},
-      {"services: {b: {image: b}, a: {image: a, deploy: {mode: global}}}", "mode of a service"}};
+      {"services: {b: {image: b}, a: {image: a, deploy: {mode: global}}}\n"
+       "x-edgeswarm: {defaults: compose}",
+       "mode of a service"}};
   for (const auto& [text, refusal] : cases) {
     const auto output = deploy_text(cluster, text, "-d");
     CAPTURE(output.err);
@@ -247,7 +248,6 @@ TEST_CASE("a changed network or mode is refused before anything changes") {
     CHECK(output.out == "");
   }
   CHECK(deploy_text(cluster, "services: {a: {image: a, deploy: {replicas: 2}}}", "--dry-run").out ==
-        "Service s_a follows Swarm\n"
         "Would update service s_a\n  Mode.Replicated.Replicas: 1 -> 2\n");
   CHECK(cluster.run({"stack", "logs", "other"}).err ==
         "edgeswarm: nothing found in stack: other\n");
@@ -323,6 +323,32 @@ TEST_CASE("join-token, leave, info, version and init") {
   CHECK(again.err ==
         "edgeswarm: This node is already part of a cluster. Use \"edgeswarm leave\" to leave this "
         "cluster and join another one.\n");
+}
+
+TEST_CASE("completion offers the names that fit the argument, and nothing that is hidden") {
+  const Cluster cluster;
+  REQUIRE(cluster
+              .run({"service", "create", "-d", "--name", "wiki_app", "--label",
+                    "com.docker.stack.namespace=wiki", "busybox"})
+              .code == 0);
+  const std::pair<std::vector<std::string>, const char*> cases[] = {
+      {{"service", "rm", "other", "wi"}, "wiki_app\n"},
+      {{"service", "update", "--replicas", "2", "wi"}, "wiki_app\n"},
+      {{"service", "update", "--replicas", "wi"}, ""},
+      {{"exec", "wiki_app", "wi"}, ""},
+      {{"stack", "ps", "wi"}, "wiki\n"},
+      {{"logs", "-f", "wi"}, "wiki\nwiki_app\n"},
+      {{"exec", "wi"}, "wiki_app\n"},
+      {{"prov"}, ""},
+      {{"system", "d"}, "df\n"},
+      {{"provision", "--con"}, "--config\n"},
+      {{"volume", "update", "--l"}, ""},
+      {{"stack", "deploy", "--resolve"}, ""}};
+  for (auto [words, offered] : cases) {
+    words.insert(words.begin(), {"completion", "words"});
+    const std::string line = joined_with(words, " ");
+    CHECK_MESSAGE(cluster.run(words).out == offered, line);
+  }
 }
 
 TEST_CASE("shutdown repeats its request until the daemon has finished") {
@@ -639,7 +665,7 @@ TEST_CASE("unknown commands") {
         "edgeswarm: unknown command \"x [2J\"\nRun `edgeswarm --help` for a list of commands.\n");
   Recorder none;
   CHECK(dispatch({}, "", none.console) == kExitSuccess);
-  CHECK(none.out.starts_with("Usage:  edgeswarm COMMAND\n"));
+  CHECK(none.out.starts_with("Usage:  edgeswarm [-H "));
 }
 
 }  // namespace

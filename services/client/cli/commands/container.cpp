@@ -4,6 +4,7 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/for_each_name.h"
@@ -96,7 +97,7 @@ Result<int> container_top(Call& call) {
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const auto tasks, find_tasks(call.endpoint, names[0]));
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, expand_service_name(call, names[0])));
   const TaskTarget& task = tasks.front();
   ES_TRY(const Json response, task.client("inspect").get(task.path() + "/top"));
   if (tasks.size() > 1) call.console.err(task.name + " on " + task.node + ":\n");
@@ -129,7 +130,8 @@ Result<int> container_stop_kill_wait(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
-  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
+  return for_each_name(call.console, names, [&](const std::string& given) -> Status {
+    const std::string name = verb == "restart" ? expand_service_name(call, given) : given;
     std::string result = name;
     const std::string parameters = query({{"signal", signal}, {"t", timeout}});
     const bool is_service =

@@ -9,6 +9,7 @@
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/engine/engine_client.h"
@@ -145,6 +146,7 @@ Result<int> container_cp(Call& call) {
     return syntax.usage_error("exactly one of the two paths must begin with TASK:");
 
   std::string& name = (to.container.empty() ? from : to).container;
+  name = expand_service_name(call, name);
   ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
   // Each task has its own files, so a copy from or to any one of them would mislead.
   if (tasks.size() > 1 && tasks.front().name != name)

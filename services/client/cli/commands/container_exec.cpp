@@ -6,6 +6,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/socket_pair.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/console/document.h"
@@ -226,6 +227,7 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
   if (has_input && has_terminal && isatty(STDIN_FILENO) != 1)
     return syntax.usage_error("standard input is not a terminal; leave out -t");
 
+  words[0] = expand_service_name(call, words[0]);
   Json body;
   std::vector<std::string> command(words.begin() + 1, words.end());
   if (!entrypoint.empty()) command.insert(command.begin(), entrypoint);
@@ -258,7 +260,7 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
   if (code.ok() && *code == kExitSuccess) return code;
   const std::string reason = one_off.end_reason();
   if (reason.empty()) return code;
-  call.console.err("edgeswarm: the command was interrupted: " + one_line(reason) + "\n");
+  call.console.error("edgeswarm: the command was interrupted: " + one_line(reason) + "\n");
   return code.ok() ? *code : kExitFailure;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/printable.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/format/container_name.h"
@@ -68,7 +69,7 @@ Result<SampledTasks> find_sampled_tasks(const Call& call, const std::vector<std:
     ES_TRY(found.nodes, find_nodes(call));
   }
   for (const std::string& name : names) {
-    ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
+    ES_TRY(const auto tasks, find_tasks(call.endpoint, expand_service_name(call, name)));
     for (const TaskTarget& task : tasks) {
       found.tasks.push_back(task);
       if (std::ranges::count(found.nodes, task.node, &QueriedNode::name) == 0)

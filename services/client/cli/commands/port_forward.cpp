@@ -7,6 +7,7 @@
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/os/portable.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/remote/failover.h"
@@ -45,6 +46,7 @@ Result<int> port_forward(Call& call) {
                               "\": must be a TCP port, or two, as in 8080:80; the local port 0 "
                               "selects a free one");
 
+  words[0] = expand_service_name(call, words[0]);
   // Fails early for a wrong name. It does not try the port: some programs serve only one client.
   ES_TRY(const auto tasks, find_tasks(call.endpoint, words[0]));
   use_any_manager(call);
@@ -61,7 +63,7 @@ Result<int> port_forward(Call& call) {
   loop::Jobs jobs([&](std::function<void()> work) { mailbox.post(std::move(work)); },
                   kMaxForwardedConnections);
   const auto report = [&](const Status& status) {
-    if (!status.ok()) call.console.err("edgeswarm: " + one_line(status.error().message) + "\n");
+    if (!status.ok()) call.console.error("edgeswarm: " + one_line(status.error().message) + "\n");
   };
   const loop::Readable clients(loop, std::move(*listener), [&] {
     const auto client = std::make_shared<os::FileHandle>(

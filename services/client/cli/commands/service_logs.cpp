@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/base/printable.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/format/log_line.h"
@@ -296,8 +297,10 @@ Result<int> service_logs(Call& call) {
     syntax.flag(options.prefix.no_resolve, "no-resolve", "Show IDs instead of names");
     syntax.flag(options.prefix.no_trunc, "no-trunc", "Do not shorten IDs");
   }
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(is_stack || is_container ? 0 : 1, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (!is_stack && !names.empty()) names[0] = expand_service_name(call, names[0]);
+  if (const auto code = default_to_project(syntax, names)) return *code;
 
   EngineClient engine = reading_client(call);
   EngineClient for_names(call.endpoint);  // for requests while the stream is open

@@ -3,8 +3,8 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/task_settings.h"
-#include "platform/linux/os/file.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/for_each_name.h"
@@ -23,6 +23,7 @@
 #include "services/client/stack/deployment.h"
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
+#include "services/client/stack/project_check.h"
 #include "services/client/stack/stack_objects.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
@@ -38,14 +39,7 @@ constexpr const char* kNoComposeFile =
 
 // Without -c, takes the files that Docker Compose would. Returns false if there is none.
 bool add_default_file(std::vector<std::string>& files) {
-  for (const std::string stem : {"compose", "docker-compose"}) {
-    for (const char* extension : {".yaml", ".yml"}) {
-      if (!files.empty() || !os::exists(stem + extension)) continue;
-      files.push_back(stem + extension);
-      if (const std::string more = stem + ".override" + extension; os::exists(more))
-        files.push_back(more);
-    }
-  }
+  if (files.empty()) files = compose::find_default_files();
   return !files.empty();
 }
 
@@ -71,16 +65,6 @@ struct ProjectOptions {
   }
 };
 
-void print_decisions(const Console& console, const compose::Project& project, bool is_dry_run) {
-  for (const compose::Value& service : project.document["services"].children) {
-    if (is_dry_run)
-      console.out(one_line("Service " + project.name + "_" + service.key + " follows " +
-                           (project.follows_swarm(service) ? "Swarm" : "Compose")) +
-                  "\n");
-  }
-  for (const std::string& note : project.notes) console.out(one_line(note) + "\n");
-}
-
 struct DeployOptions {
   schema::ReleaseRequest request;
   ShipOptions ship;
@@ -88,6 +72,7 @@ struct DeployOptions {
   bool with_registry_auth = false;
   bool is_in_place = false;
   bool adopts = false;
+  bool is_forced = false;
 
   void declare(Syntax& syntax) {
     syntax.flag(
@@ -101,6 +86,7 @@ struct DeployOptions {
         is_in_place, "in-place",
         "Bind the relative paths on this board, instead of copying them; the stack remembers this");
     syntax.flag(binds.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+    syntax.flag(is_forced, "force", "Deploy although the stack seems to belong to another project");
     syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
     syntax.flag(with_registry_auth, "with-registry-auth",
                 "Send registry credentials to the nodes that run the tasks");
@@ -130,6 +116,7 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   std::vector<StackObject>& objects = request.stacks[project.name];
   ES_TRY(objects, plan_with_warnings(call.console, project, options.binds));
   if (!known.ok()) return known.error();  // after the faults of the files
+  if (!options.is_forced) ES_CHECK(check_same_project(early, project, objects));
   for (StackObject& one : objects) {
     for (const Json& mount :
          value_at(json::member(deployed, one.name.c_str()), "/TaskTemplate/ContainerSpec/Mounts")) {
@@ -147,8 +134,9 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   if (is_on_board && objects.back().kind == kBindKind)
     project.notes.emplace_back(
         "The stack gets copies of the relative paths; --in-place would bind them here");
-  print_decisions(call.console, project, request.is_dry_run);
+  for (const std::string& note : project.notes) call.console.out(one_line(note) + "\n");
   request.origin = origin_of(project.directory);
+  request.origin.project = project.document["name"].text;
   if (options.with_registry_auth) request.logins = logins_for(call.console, objects);
   const bool ships = options.ship.builds || options.ship.sends_images;
   if (ships && request.is_dry_run) {
@@ -203,14 +191,14 @@ Result<int> stack_deploy(Call& call) {
   ReleaseWatch wait;
   bool detaches = false;
 
-  Syntax syntax(call,
-                {"stack deploy -c compose.yaml shop", "stack deploy --build -c compose.yaml shop",
-                 "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
+  Syntax syntax(call, {"stack deploy", "stack deploy --build", "stack deploy -c compose.yaml shop",
+                       "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   source.declare(syntax);
   options.declare(syntax);
   syntax.flag(pulls, "pull", "Take the newest image of each name from its registry");
   syntax.text(resolve, "resolve-image", "WHEN",
               "When to resolve image digests: always, changed or never (default changed)");
+  syntax.hide("resolve-image");
   syntax.flag(detaches, "d,detach", "Do not wait for the release");
   syntax.value("wait-timeout", "DURATION",
                "Stop waiting if no service makes progress for this long (default 10m)",
@@ -230,9 +218,6 @@ Result<int> stack_deploy(Call& call) {
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
   ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
-  if (project.name.empty() && options.adopts && !project.compose_names().empty()) {
-    ES_TRY(project, source.load(project.compose_names().back()));
-  }
   if (project.name.empty())
     return syntax.usage_error("missing STACK, and the compose file has no key name");
   if ((options.is_in_place || options.adopts) && !call.endpoint.starts_with('/'))
@@ -261,7 +246,8 @@ Result<int> stack_config(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
 
-  ES_TRY(compose::Project project, source.load("stack"));
+  ES_TRY(compose::Project project, source.load(""));
+  if (project.name.empty()) project.name = "stack";
   // A file that others include may have only networks or volumes.
   const compose::Value& document = project.document;
   if (document.children.empty() || !document["services"].children.empty() || document["jobs"])
@@ -293,8 +279,9 @@ Result<int> stack_ps(Call& call) {
   ListOptions options;
   Syntax syntax(call, {"stack ps shop", "stack ps --filter desired-state=running shop"});
   options.declare_for_tasks(syntax);
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (const auto code = default_to_project(syntax, names)) return *code;
 
   EngineClient engine = reading_client(call);
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", names[0]));

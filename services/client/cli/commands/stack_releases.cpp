@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "core/base/amount.h"
 #include "core/base/text.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/remote/reading_client.h"
 #include "services/client/console/document.h"
@@ -51,8 +53,9 @@ Result<int> stop_or_start_stack(Call& call, const std::string& action) {
   WaitOptions wait;
   Syntax syntax(call, {action == "stop" ? "stack stop shop" : "stack start shop"});
   wait.declare(syntax);
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (const auto code = default_to_project(syntax, names)) return *code;
   EngineClient engine(call.endpoint);
   ES_CHECK(engine.post(stack_path(names[0]) + "/" + action));
   ReleaseWatch watch{"", names[0], wait.quiet};
@@ -68,8 +71,9 @@ Result<int> stack_history(Call& call) {
   std::string format;
   Syntax syntax(call, {"stack history shop"});
   declare_format(syntax, format);
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (const auto code = default_to_project(syntax, names)) return *code;
 
   EngineClient engine = reading_client(call);
   ES_TRY(const Releases releases, fetch_releases(engine, names[0]));
@@ -97,15 +101,22 @@ Result<int> stack_history(Call& call) {
 
 Result<int> stack_rollback(Call& call) {
   WaitOptions wait;
-  Syntax syntax(call, {"stack rollback shop", "stack rollback shop 3"});
+  Syntax syntax(call, {"stack rollback", "stack rollback shop", "stack rollback shop 3"});
   wait.declare(syntax);
-  auto& words = syntax.arguments(1, 2);
+  auto& words = syntax.arguments(0, 2);
   if (const auto code = syntax.parse()) return *code;
+  EngineClient engine(call.endpoint);
+  std::string number;
+  // A single number is a release of the project, unless a stack has that name.
+  if (words.size() == 2 ||
+      (words.size() == 1 && parse_count(words[0]).ok() && !fetch_releases(engine, words[0]).ok())) {
+    number = words.back();
+    words.pop_back();
+  }
+  if (const auto code = default_to_project(syntax, words)) return *code;
 
   const std::string& stack = words[0];
-  EngineClient engine(call.endpoint);
-  const std::string target =
-      stack_path(stack) + "/rollback" + query({{"release", words.size() > 1 ? words[1] : ""}});
+  const std::string target = stack_path(stack) + "/rollback" + query({{"release", number}});
   ES_TRY(const auto response,
          post_release(call.console, engine, target, json::write(origin_of(""))));
   if (!wait.detach)

@@ -3,6 +3,7 @@
 #include "core/base/ascii.h"
 #include "core/model/stack.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/for_each_name.h"
 #include "services/client/cli/remote/reading_client.h"
 #include "services/client/console/document.h"
@@ -39,8 +40,9 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   Syntax syntax(call, examples);
   options.declare(syntax);
   const size_t count = call.command.group() == "stack" ? 1 : 0;
-  auto& stacks = syntax.arguments(count, count);
+  auto& stacks = syntax.arguments(0, count);
   if (const auto code = syntax.parse()) return *code;
+  if (const auto code = count > 0 ? default_to_project(syntax, stacks) : std::nullopt) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
   EngineClient engine = reading_client(call);
