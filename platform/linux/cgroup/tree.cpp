@@ -264,6 +264,10 @@ Memory Tree::memory(const std::string& name) const {
                 : stat["total_rss"] + stat["total_shmem"];
   memory.swapped_bytes =
       unified() ? read_number(files + "memory.swap.current") : stat["total_swap"];
+  // These two lists have the heap and the files in memory, but no locked pages. In v2, a task with
+  // a limit gets no swap.
+  if (os::read_small_file(files + "memory.swap.max").value_or("") != "0\n")
+    memory.swappable_bytes = stat[prefix + "active_anon"] + stat[prefix + "inactive_anon"];
   memory.oom_kills = read_counters(oom_events_file(name))["oom_kill"];
   return memory;
 }

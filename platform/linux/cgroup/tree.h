@@ -40,6 +40,7 @@ struct Memory {
   int64_t cached_bytes = 0;   // files that the kernel can drop
   int64_t used_bytes = 0;     // what it cannot reclaim: heap, files in memory, and its own
   int64_t swapped_bytes = 0;
+  int64_t swappable_bytes = 0;  // the part of `used_bytes` that the kernel could move to swap
   int64_t oom_kills = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/base/text.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/cgroup/pressure.h"
 
@@ -21,6 +22,21 @@ constexpr Duration kEvictionTimeout = seconds(5);
 constexpr std::array kSampleAges{seconds(2), seconds(15), minutes(5)};
 
 std::string mebibytes_text(int64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
+
+// Returns the compressed size of all pages in swap on zram: the second number of a device's mm_stat
+// (Linux: Documentation/admin-guide/blockdev/zram.rst). Other zram devices hold file systems.
+int64_t read_compressed_bytes() {
+  const board::Machine machine;
+  const std::string swaps = machine.text("/proc/swaps");
+  int64_t sum = 0;
+  for (const std::string_view line : split_nonempty(swaps, '\n')) {
+    if (!line.starts_with("/dev/zram")) continue;
+    const std::string name(cut_at(line, ' ').first.substr(sizeof "/dev"));
+    const std::string sizes = machine.text("/sys/block/" + name + "/mm_stat");
+    sum += leading_number<int64_t>(trimmed(cut_at(sizes, ' ').second));
+  }
+  return sum;
+}
 
 }  // namespace
 
@@ -56,7 +72,10 @@ void MemoryMonitor::take_samples() {
       return samples.size() < kSampleAges.size() ? history.started_at + kSampleAges[samples.size()]
                                                  : kNever;
     };
-    if (now >= due()) samples.push_back(cgroups_.memory(local->task.id.to_string()).used_bytes);
+    if (now >= due()) {
+      const cgroup::Memory memory = cgroups_.memory(local->task.id.to_string());
+      samples.push_back(memory.used_bytes + memory.swapped_bytes);
+    }
     next = earlier(next, due());
   }
   sample_timer_.at(next);
@@ -81,8 +100,15 @@ agent::BoardMemory MemoryMonitor::read_board() const {
   const int64_t unusable_bytes =
       std::max<int64_t>(bytes("CmaFree") - agent::system_margin_bytes(bytes("MemTotal")) / 2, 0);
   const int64_t available_bytes = bytes("MemAvailable") - unreclaimable_bytes - unusable_bytes;
-  return {bytes("MemTotal"), std::max<int64_t>(available_bytes, 0), bytes("SwapFree"),
-          cgroup::read_pressure("memory").value_or(wire::Pressure()).full_percent};
+  const int64_t used_swap_bytes = bytes("SwapTotal") - bytes("SwapFree");
+  const wire::Pressure pressure = cgroup::read_pressure("memory").value_or(wire::Pressure());
+  return {.total_bytes = bytes("MemTotal"),
+          .available_bytes = std::max<int64_t>(available_bytes, 0),
+          .free_swap_bytes = bytes("SwapFree"),
+          .stall_percent = pressure.full_percent,
+          .lasting_stall_percent = pressure.lasting_percent,
+          .used_swap_bytes = used_swap_bytes,
+          .compressed_bytes = used_swap_bytes > 0 ? read_compressed_bytes() : 0};
 }
 
 std::vector<agent::TaskMemory> MemoryMonitor::read_tasks() {
@@ -93,6 +119,8 @@ std::vector<agent::TaskMemory> MemoryMonitor::read_tasks() {
     agent::TaskMemory& task = all.emplace_back(
         agent::TaskMemory{id, local->task.spec->resources.reservations.memory_bytes,
                           memory.used_bytes + memory.swapped_bytes, memory.cached_bytes});
+    task.swapped_bytes = memory.swapped_bytes;
+    task.swappable_bytes = memory.swappable_bytes;
     record_kills(id, memory.oom_kills);
     // A sample that is too recent would hide the growth.
     const History& history = histories_.try_emplace(id, History{loop_.now()}).first->second;
