@@ -81,6 +81,13 @@ int64_t spare_bytes(const BoardMemory& board, std::span<const TaskMemory> tasks)
   return std::max<int64_t>(spare_without_swap(board, tasks) + swap_room_bytes(board, tasks), 0);
 }
 
+int64_t protected_bytes(std::span<const TaskMemory> tasks) {
+  int64_t sum = 0;
+  for (const TaskMemory& task : tasks)
+    sum += std::min(resident_of(task) + task.cached_bytes, task.reserved_bytes);
+  return sum;
+}
+
 const TaskMemory* task_to_evict(const BoardMemory& board, std::span<const TaskMemory> tasks) {
   if (tasks.empty() || !is_short(board, tasks)) return nullptr;
   const auto excess_of = [&](const TaskMemory& task) { return excess_bytes(board, task); };

@@ -39,6 +39,9 @@ int64_t system_margin_bytes(int64_t total_bytes);
 // that a reservation protects, and includes what the kernel can gain by swapping.
 int64_t spare_bytes(const BoardMemory& board, std::span<const TaskMemory> tasks);
 
+// Returns the memory that the tasks now hold within their reservations, including cached files.
+int64_t protected_bytes(std::span<const TaskMemory> tasks);
+
 // Returns the task to end; null if the board copes, or if all tasks are within their reservations.
 const TaskMemory* task_to_evict(const BoardMemory& board, std::span<const TaskMemory> tasks);
 

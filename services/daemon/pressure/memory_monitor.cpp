@@ -158,17 +158,19 @@ void MemoryMonitor::check() {
       ceiling_bytes_ != 0 && all.charged_bytes > ceiling_bytes_ + kCeilingToleranceBytes;
   over_since_ = is_over ? earlier(over_since_, now) : kNever;
   board.is_over_ceiling = is_over && now >= over_since_ + kReclaimTimeout;
-  // The tasks may have all that the system does not use now. Their reservations hold in any case.
+  const bool has_plenty = board.available_bytes - reserved_bytes > board.total_bytes / 4;
+  const bool has_new_kills = std::exchange(seen_kills_, all.oom_kills) != all.oom_kills;
+  std::vector<agent::TaskMemory> tasks;
+  if (!has_plenty || is_over || has_new_kills) tasks = read_tasks();
+  // The tasks may have all that the system does not use now, and always what their reservations
+  // protect. Unused reservations do not raise the ceiling, or a leak might never reach it.
   const int64_t margin_bytes = agent::system_margin_bytes(board.total_bytes);
   ceiling_bytes_ = std::max(all.used_bytes + board.available_bytes - margin_bytes,
-                            reserved_bytes + kCeilingToleranceBytes);
+                            agent::protected_bytes(tasks) + kCeilingToleranceBytes);
   if (!cgroups_.set_memory_ceiling(ceiling_bytes_)) ceiling_bytes_ = 0;
 
-  const bool has_plenty = board.available_bytes - reserved_bytes > board.total_bytes / 4;
   const bool awaits_exit = work_.find_running(evicted_) && now < evicted_at_ + kEvictionTimeout;
-  const bool has_new_kills = std::exchange(seen_kills_, all.oom_kills) != all.oom_kills;
-  if (!awaits_exit && (!has_plenty || is_over || has_new_kills)) {
-    const std::vector<agent::TaskMemory> tasks = read_tasks();
+  if (!awaits_exit) {
     if (const agent::TaskMemory* victim = agent::task_to_evict(board, tasks)) {
       evicted_ = victim->task;
       evicted_at_ = now;

@@ -56,6 +56,15 @@ TEST_CASE("when a board ends a task for lack of memory, and which") {
   }
 }
 
+TEST_CASE("a reservation protects only what its task holds in memory") {
+  const TaskMemory tasks[] = {
+      {.task = {}, .reserved_bytes = 380, .used_bytes = 120, .cached_bytes = 40},
+      {.task = {}, .reserved_bytes = 50, .used_bytes = 90},
+      {.task = {}, .reserved_bytes = 50, .used_bytes = 90, .swapped_bytes = 60},
+      {.task = {}, .used_bytes = 200}};
+  CHECK(protected_bytes(tasks) == 160 + 50 + 30);
+}
+
 // The rows follow Linux 6.12. Its Documentation/admin-guide has the rules: cgroup-v2.rst for
 // memory.min, memory.swap.max and the charge for zswap, and blockdev/zram.rst for mm_stat.
 // Raspberry Pi OS 13 (rpi-swap) makes a zram device as large as the memory of such a board.
