@@ -94,7 +94,15 @@ const TaskMemory* task_to_evict(const BoardMemory& board, std::span<const TaskMe
   const TaskMemory& furthest = *std::ranges::max_element(tasks, {}, excess_of);
   if (excess_of(furthest) < kMinExcessBytes) return nullptr;
   const TaskMemory& grown = *std::ranges::max_element(tasks, {}, growth_of);
-  return furthest.reserved_bytes == 0 && growth_of(grown) >= kMinGrowthBytes ? &grown : &furthest;
+  const TaskMemory& chosen =
+      furthest.reserved_bytes == 0 && growth_of(grown) >= kMinGrowthBytes ? grown : furthest;
+  if (chosen.swapped_bytes == 0 || chosen.is_growing) return &chosen;
+  // A task that rests with pages in swap is spared if another one is taking the memory right now.
+  const auto growing_excess_of = [&](const TaskMemory& task) {
+    return task.is_growing ? excess_of(task) : 0;
+  };
+  const TaskMemory& growing = *std::ranges::max_element(tasks, {}, growing_excess_of);
+  return growing_excess_of(growing) >= kMinGrowthBytes ? &growing : &chosen;
 }
 
 }  // namespace es::agent

@@ -18,6 +18,7 @@ struct TaskMemory {
   int64_t swapped_bytes = 0;   // the part of `used_bytes` that is in swap
   // The part of `used_bytes` that the kernel could still move to swap.
   int64_t swappable_bytes = 0;
+  bool is_growing = false;  // `used_bytes` has reached a new peak in the last seconds
 };
 
 struct BoardMemory {

@@ -20,6 +20,10 @@ constexpr int64_t kCeilingToleranceBytes = 1 << 20;
 constexpr Duration kEvictionTimeout = seconds(5);
 // Programs differ in how long they need to reach their working size.
 constexpr std::array kSampleAges{seconds(2), seconds(15), minutes(5)};
+// A task is growing for this long after its peak has risen by a step. The step is above the noise
+// from pages that are in memory and in swap at once.
+constexpr Duration kGrowthTtl = seconds(10);
+constexpr int64_t kGrowthStepBytes = 4 << 20;
 
 std::string mebibytes_text(int64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; }
 
@@ -122,8 +126,13 @@ std::vector<agent::TaskMemory> MemoryMonitor::read_tasks() {
     task.swapped_bytes = memory.swapped_bytes;
     task.swappable_bytes = memory.swappable_bytes;
     record_kills(id, memory.oom_kills);
+    History& history = histories_.try_emplace(id, History{loop_.now()}).first->second;
+    if (task.used_bytes >= history.peak_bytes + kGrowthStepBytes) {
+      history.peak_bytes = task.used_bytes;
+      history.peak_at = loop_.now();
+    }
+    task.is_growing = history.peak_bytes > 0 && loop_.now() < history.peak_at + kGrowthTtl;
     // A sample that is too recent would hide the growth.
-    const History& history = histories_.try_emplace(id, History{loop_.now()}).first->second;
     for (size_t i = 0; i < history.samples_bytes.size(); ++i) {
       if (loop_.now() >= history.started_at + kSampleAges[i] * 2)
         task.baseline_bytes = history.samples_bytes[i];

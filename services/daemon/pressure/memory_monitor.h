@@ -35,6 +35,8 @@ class MemoryMonitor {
     Instant started_at;
     std::vector<int64_t> samples_bytes = {};
     int64_t oom_kills = 0;
+    int64_t peak_bytes = 0;
+    Instant peak_at = {};
   };
 
   void wake();

@@ -74,6 +74,7 @@ TEST_CASE("how much room swap is, and which task ends on a board with swap") {
   };
   struct Use {
     int64_t reserved, resident, swappable, swapped, baseline;  // in MiB
+    bool is_growing = false;
   };
   struct Row {
     const char* what;
@@ -113,6 +114,16 @@ TEST_CASE("how much room swap is, and which task ends on a board with swap") {
        {0, 470, 190},
        {{50, 50, 50, 350, 400}, {0, 100, 100, 120, 20}},
        1},
+      {"also if that was slow to fill its heap",
+       20,
+       {150, 320, 200},
+       {{0, 20, 20, 310, 150}, {0, 15, 15, 10, 0, true}},
+       1},
+      {"but not a task that grows within its reservation",
+       20,
+       {150, 320, 200},
+       {{0, 20, 20, 320, 150}, {200, 150, 150, 0, 0, true}},
+       0},
       {"a leak cannot hide on a card",
        20,
        {0, 2000, 0},
@@ -140,7 +151,8 @@ TEST_CASE("how much room swap is, and which task ends on a board with swap") {
                        .used_bytes = (use.resident + use.swapped) << 20,
                        .baseline_bytes = use.baseline << 20,
                        .swapped_bytes = use.swapped << 20,
-                       .swappable_bytes = use.swappable << 20});
+                       .swappable_bytes = use.swappable << 20,
+                       .is_growing = use.is_growing});
     const TaskMemory* const victim = task_to_evict(board, tasks);
     CHECK((victim == nullptr ? -1 : victim - tasks.data()) == row.victim);
   }
