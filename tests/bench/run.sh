@@ -20,7 +20,7 @@
 #   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
 #              Swarm; time until a small image runs on COUNT nodes
 #   memory     requests to a task within its reservation beside each kind of offender, for COUNT seconds
-#              each (default 120), on a virtual board with 512 MB
+#              each (default 120), on a virtual board with 512 MB, with and without swap on zram
 #   mirror     reads, freeze, age and writes of the mirror of PostgreSQL with COUNT MB (default 2000) on models
 #              of SD cards, compared with rsync; outage of a move to it
 #   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,

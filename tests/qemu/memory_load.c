@@ -1,8 +1,11 @@
 // Programs that use the memory of a small board. Each runs until it is killed.
 //   memory_load server MIB   fills a heap, and answers each line at port 80 from it and from a file
-//   memory_load KIND         takes more and more memory: heap, processes, files or kernel
+//   memory_load idle MIB     fills a heap that shrinks to a quarter, prints "full", and sleeps
+//   memory_load KIND         takes more and more memory: heap, processes, files or kernel; or a
+//                            heap that shrinks to 60 % (mixed), or not at all (noise)
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +19,28 @@ static char* fill(size_t bytes) {
   char* const memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   for (size_t at = 0; at < bytes; at += kPage) memory[at] = 1;
   return memory;
+}
+
+// Takes one MiB. This share of each page is random (xorshift64), so zram cannot compress it.
+static void fill_with_noise(size_t percent) {
+  static uint64_t state = 1;
+  char* const memory = fill(kMib);
+  for (size_t at = 0; at < kMib; at += kPage) {
+    uint64_t* const words = (uint64_t*)(memory + at);
+    for (size_t i = 0; i < kPage / sizeof state * percent / 100; ++i) {
+      state ^= state << 13;
+      state ^= state >> 7;
+      state ^= state << 17;
+      words[i] = state;
+    }
+  }
+}
+
+static int idle(int mib) {
+  for (int i = 0; i < mib; ++i) fill_with_noise(25);
+  puts("full");
+  fflush(stdout);
+  return pause();
 }
 
 static void fill_socket(const char* block) {
@@ -47,6 +72,7 @@ static int serve(size_t heap_bytes) {
 }
 
 int main(int count, char** words) {
+  if (count == 3 && strcmp(words[1], "idle") == 0) return idle(atoi(words[2]));
   if (count == 3) return serve((size_t)atoi(words[2]) * kMib);
   static char block[kMib];
   for (long number = 0;; ++number) {
@@ -54,6 +80,10 @@ int main(int count, char** words) {
     snprintf(path, sizeof path, "/scratch/%ld", number);
     if (strcmp(words[1], "heap") == 0) {
       fill(kMib);
+    } else if (strcmp(words[1], "mixed") == 0) {
+      fill_with_noise(60);
+    } else if (strcmp(words[1], "noise") == 0) {
+      fill_with_noise(100);
     } else if (strcmp(words[1], "processes") == 0) {
       if (fork() == 0 && fill(2 * kMib)) pause();
       usleep(20000);

@@ -12,7 +12,7 @@
 #   lost_disk    a disk drops off the bus under running tasks, which go on with their data when it returns
 #   cross_build  Podman builds a program for boards with both processors, whose manager is on this machine ($EDGESWARM)
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
-#   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
+#   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI and zram
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   system       that Pi is one of three managers, takes a system with another kernel, and undoes three broken ones
