@@ -136,7 +136,9 @@ class Agent {
   void request_restart(TaskId task) { controller_.request_restart(task); }
 
   // Kills the task's container, if it has one. The task fails with `reason`.
-  void evict(TaskId task, const std::string& reason) { controller_.evict(task, reason); }
+  void evict(TaskId task, const std::string& reason, bool is_for_memory = false) {
+    controller_.evict(task, reason, is_for_memory);
+  }
 
   // Does everything that is due. Returns when to call it again.
   Instant tick(Instant now, WallTime wall);

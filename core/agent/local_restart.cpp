@@ -19,7 +19,7 @@ bool is_successor(const Task& task) {
 
 bool policy_allows_restart(Instant ended_at, const LocalTask& local) {
   if (was_restart_requested(local.status) ||
-      (restarts_if_interrupted(local.task) && local.status.reason == TaskReason::kNodePressure))
+      (restarts_if_interrupted(local.task) && is_node_pressure(local.status.reason)))
     return true;
   const RestartPolicy& policy = local.task.spec->restart;
   if (!condition_allows_restart(policy, local.status.state, is_of_job(local.task))) return false;

@@ -95,6 +95,8 @@ struct LocalTask {
   bool is_stopped_by_shutdown = false;
   bool is_restart_requested = false;  // for its present container
   std::string eviction_reason;        // why its present container is being killed; empty: it is not
+  // This is valid while there is an `eviction_reason`.
+  bool is_evicted_for_memory = false;
   // The timers of core/agent/local_restart.h
   Instant waiting_since = kNever;
   Instant stable_at = kNever;

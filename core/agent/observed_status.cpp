@@ -44,8 +44,9 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
   } else if (!wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "shutdown");
   } else if (!local.eviction_reason.empty() && exit.exit_code != 0) {
-    update_status(wall, local, TaskState::kFailed, "started",
-                  "task: evicted: " + local.eviction_reason, TaskReason::kNodePressure);
+    update_status(
+        wall, local, TaskState::kFailed, "started", "task: evicted: " + local.eviction_reason,
+        local.is_evicted_for_memory ? TaskReason::kNodeMemory : TaskReason::kNodePressure);
   } else if (local.is_stopped_by_shutdown) {
     update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node shut down",
                   TaskReason::kNodeShutdown);
@@ -55,9 +56,12 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
                   "task: stopped by the node, which had no record of it");
   } else if (exit.oom_killed && exit.exit_code != 0) {
     const int64_t limit = local.task.spec->resources.limits.memory_bytes;
-    const std::string of = limit == 0 ? "" : " (limit " + std::to_string(limit) + " bytes)";
+    const bool is_board_short = limit == 0 || exit.stayed_within_limit;
+    const std::string cause =
+        is_board_short ? "the board had none left" : "limit " + std::to_string(limit) + " bytes";
     update_status(wall, local, TaskState::kFailed, "started",
-                  "task: out of memory" + of + ": " + code);
+                  "task: out of memory (" + cause + "): " + code,
+                  is_board_short ? TaskReason::kNodeMemory : TaskReason::kNone);
   } else if (exit.exit_code != 0) {
     update_status(wall, local, TaskState::kFailed, "started", "task: " + code);
   } else {

@@ -310,10 +310,11 @@ void TaskController::request_restart(TaskId id) {
   if (is_owner && local.container != ContainerPhase::kStopping) stop_container(local);
 }
 
-void TaskController::evict(TaskId id, const std::string& reason) {
+void TaskController::evict(TaskId id, const std::string& reason, bool is_for_memory) {
   const auto known = tasks_.assigned.find(id);
   if (known == tasks_.assigned.end() || !owns_process(known->second.container)) return;
   known->second.eviction_reason = reason;
+  known->second.is_evicted_for_memory = is_for_memory;
   log_decision("evicting a task", known->second.task, reason);
   effects_.emplace_back(KillContainer{id});
 }

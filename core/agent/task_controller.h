@@ -60,7 +60,7 @@ class TaskController {
   void reconcile(WallTime wall, LocalTask& local);
 
   // The Agent describes these six events.
-  void evict(TaskId id, const std::string& reason);
+  void evict(TaskId id, const std::string& reason, bool is_for_memory);
   void preparing(Instant now, TaskId id, const std::string& message);
   void prepared(WallTime wall, TaskId id, Result<Prepared> outcome);
   void container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event);

@@ -112,7 +112,8 @@ enum class TaskReason : uint8_t {
   kRestartRequested = 3,  // `docker restart` has ended it
   kNodeShutdown = 4,      // its container was stopped for a reboot
   kVolume = 5,            // it is pending because of where its volumes are
-  kNodePressure = 6,      // its node has ended it for lack of memory, disk space or a disk
+  kNodePressure = 6,      // its node has ended it for lack of disk space, a disk or a volume
+  kNodeMemory = 7,        // its node or the kernel has ended it, because the board lacked memory
 };
 constexpr auto enum_names(TaskReason) {
   using enum TaskReason;
@@ -122,7 +123,13 @@ constexpr auto enum_names(TaskReason) {
                     EnumName{kRestartRequested, "restart-requested"},
                     EnumName{kNodeShutdown, "node-shutdown"},
                     EnumName{kVolume, "volume"},
-                    EnumName{kNodePressure, "node-pressure"}};
+                    EnumName{kNodePressure, "node-pressure"},
+                    EnumName{kNodeMemory, "node-memory"}};
+}
+
+// Returns true if the task was ended because its board lacked something.
+constexpr bool is_node_pressure(TaskReason reason) {
+  return reason == TaskReason::kNodePressure || reason == TaskReason::kNodeMemory;
 }
 
 struct TaskStatus {

@@ -118,6 +118,7 @@ struct RestartRequested {
 struct EvictionRequested {
   TaskId task;
   std::string reason;
+  bool is_for_memory = false;
 };
 
 // A client of the local API.

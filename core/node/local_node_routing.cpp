@@ -46,7 +46,9 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
       [&](const DevicesScanned& event) { agent.set_devices(event.scan); },
       [&](const ImageCopied& event) { agent.image_copied(step.now, event.status); },
       [&](const RestartRequested& event) { agent.request_restart(event.task); },
-      [&](const EvictionRequested& event) { agent.evict(event.task, event.reason); },
+      [&](const EvictionRequested& event) {
+        agent.evict(event.task, event.reason, event.is_for_memory);
+      },
   };
 }
 

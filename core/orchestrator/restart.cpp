@@ -158,7 +158,7 @@ bool RestartSupervisor::should_restart(const Round& round, const Service& servic
   // A release needs a verdict, and the loss of a node or a registry is none.
   if (is_rolling_out(service) && was_interrupted(task.status)) return true;
   if (restarts_if_interrupted(task) &&
-      (was_interrupted(task.status) || task.status.reason == TaskReason::kNodePressure))
+      (was_interrupted(task.status) || is_node_pressure(task.status.reason)))
     return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;

@@ -107,6 +107,9 @@ struct ContainerExited {
   int signal = 0;         // 0: none
   bool oom_killed = false;
   WallTime at;
+  // The task has never run out of memory at its own limit. Always false with cgroup v1, which does
+  // not tell.
+  bool stayed_within_limit = false;
 };
 using ContainerEvent = std::variant<ContainerStarted, ContainerStartFailed, ContainerExited>;
 

@@ -22,7 +22,7 @@ void FailureTracker::observe(const state::Draft& draft, Instant now) {
       std::deque<Instant>& times =
           by_key_[{altered.after->service_id, altered.after->spec_version, altered.after->node_id}];
       // A node that was too small for the task once will be so again.
-      const bool is_evicted = altered.after->status.reason == TaskReason::kNodePressure;
+      const bool is_evicted = is_node_pressure(altered.after->status.reason);
       times.insert(times.end(), is_evicted ? kFailureThreshold : 1, now);
       while (times.size() > kMaxCountedFailures) times.pop_front();
     }

@@ -64,6 +64,7 @@ std::optional<ports::ContainerEvent> read_exit(const std::string& task_directory
   exited.signal = static_cast<int>(number(lines, "signal"));
   // If only a child was killed and the task then succeeded, the kill did not end the task.
   exited.oom_killed = number(lines, "oom_kills") > 0 && exited.exit_code != 0;
+  exited.stayed_within_limit = number(lines, "within_limit") != 0;
   exited.at = WallTime{number(lines, "finished_ns")};
   return exited;
 }

@@ -167,9 +167,9 @@ class Member final : private driver::Host {
   PressureMonitors pressure_{
       {ports_.loop, [this]() -> const LocalWork::Tasks& { return node().agent().tasks(); },
        [this]() -> const agent::NodeVolumes& { return node().agent().volumes(); },
-       [this](TaskId task, std::string reason) {
+       [this](TaskId task, std::string reason, bool is_for_memory) {
          images_.discard(task);
-         driver_->handle(node::EvictionRequested{task, std::move(reason)});
+         driver_->handle(node::EvictionRequested{task, std::move(reason), is_for_memory});
        },
        ports_.images},
       ports_.post,

@@ -24,9 +24,9 @@ std::string LocalWork::name_of(TaskId id) const {
   return task.service_name + (task.slot == 0 ? "" : "." + std::to_string(task.slot));
 }
 
-void LocalWork::evict(TaskId task, const std::string& reason) {
+void LocalWork::evict(TaskId task, const std::string& reason, bool is_for_memory) {
   record(wire::IncidentKind::kEviction, task, reason);
-  ports_.evict(task, reason);
+  ports_.evict(task, reason, is_for_memory);
 }
 
 void LocalWork::record(wire::IncidentKind kind, TaskId task, const std::string& text) {

@@ -25,7 +25,8 @@ class LocalWork {
     loop::Loop& loop;
     std::function<const Tasks&()> tasks;
     std::function<const agent::NodeVolumes&()> volumes;
-    std::function<void(TaskId, std::string reason)> evict;  // see node::EvictionRequested
+    // The arguments are those of node::EvictionRequested.
+    std::function<void(TaskId, std::string reason, bool is_for_memory)> evict;
     images::LocalImages& images;
   };
 
@@ -40,7 +41,7 @@ class LocalWork {
   std::string name_of(TaskId task) const;
 
   // `reason` is a sentence about "it", the task.
-  void evict(TaskId task, const std::string& reason);
+  void evict(TaskId task, const std::string& reason, bool is_for_memory = false);
   // Removes an image that no task here will start with. Errors: kNotFound if none may go; kIo.
   void remove_image(images::Reclaim limit, const Done<void>& done);
   // Replaces an earlier incident of the same kind and task name.

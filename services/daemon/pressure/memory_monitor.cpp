@@ -185,10 +185,11 @@ void MemoryMonitor::check() {
       evicted_at_ = now;
       over_since_ = kNever;
       const int64_t reserved = victim->reserved_bytes;
-      work_.evict(evicted_, "the board was short of memory, and it used " +
-                                mebibytes_text(victim->used_bytes) + " with " +
-                                (reserved == 0 ? "no reservation"
-                                               : "a reservation of " + mebibytes_text(reserved)));
+      const std::string reason =
+          "the board was short of memory, and it used " + mebibytes_text(victim->used_bytes) +
+          (reserved == 0 ? " with no reservation"
+                         : " with a reservation of " + mebibytes_text(reserved));
+      work_.evict(evicted_, reason, /*is_for_memory=*/true);
     }
   }
   is_checking_ = std::exchange(is_woken_, false) || is_over || awaits_exit;

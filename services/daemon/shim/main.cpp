@@ -237,7 +237,7 @@ int run(char** argv, char** envp) {
 
   Exit exit = exit_of_status(watch(pid, child_signals));
   disconnect_guests();
-  exit.oom_kills = read_oom_kills(options.oom_events);
+  read_oom_events(options.oom_events, exit);
   exit.lost_log_bytes = log.lost_bytes();
   write_exit_record(kTaskDirectory, exit);
   return 0;

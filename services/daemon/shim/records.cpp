@@ -72,6 +72,7 @@ void write_exit_record(int directory, const Exit& exit) {
   add_line(record, "code", static_cast<uint64_t>(exit.code));
   add_line(record, "signal", static_cast<uint64_t>(exit.signal));
   add_line(record, "oom_kills", static_cast<uint64_t>(exit.oom_kills));
+  if (exit.stayed_within_limit) add_line(record, "within_limit", 1);
   add_line(record, "finished_ns", static_cast<uint64_t>(now_ns()));
   add_line(record, "lost_log_bytes", exit.lost_log_bytes);
   if (exit.start_error != nullptr) {
@@ -86,18 +87,21 @@ void write_exit_record(int directory, const Exit& exit) {
   write_record(directory, "exit.tmp", "exit", record);
 }
 
-int64_t read_oom_kills(const char* path) {
-  if (path == nullptr) return 0;
+// "oom_kill" counts the victims of any OOM killer, and "oom" only how often the cgroup has run out
+// of memory at its own limit (Linux: Documentation/admin-guide/cgroup-v2.rst). v1 lacks that line.
+void read_oom_events(const char* path, Exit& exit) {
+  if (path == nullptr) return;
   char buffer[1024];
   const Bytes text = read_file(AT_FDCWD, path, buffer);
   for (size_t i = 0; i < text.size; ++i) {
     if (i > 0 && text.data[i - 1] != '\n') continue;
-    const Bytes number = after_prefix({text.data + i, text.size - i}, bytes_of("oom_kill "));
+    const Bytes rest{text.data + i, text.size - i};
+    if (after_prefix(rest, bytes_of("oom 0\n")).data != nullptr) exit.stayed_within_limit = true;
+    const Bytes number = after_prefix(rest, bytes_of("oom_kill "));
     if (number.data == nullptr) continue;
     const int64_t count = parse_number(number);
-    return count < 0 ? 0 : count;
+    exit.oom_kills = count < 0 ? 0 : count;
   }
-  return 0;
 }
 
 int read_pid(int directory, const char* name) {

@@ -23,6 +23,7 @@ struct Exit {
   int code = 0;    // 128 + signal if a signal ended it
   int signal = 0;  // 0: none
   int64_t oom_kills = 0;
+  bool stayed_within_limit = false;  // false if the kernel does not tell
   uint64_t lost_log_bytes = 0;
   const Reason* start_error = nullptr;  // set if the container never ran
 };
@@ -30,8 +31,8 @@ struct Exit {
 Exit exit_of_status(int wait_status);
 void write_exit_record(int directory, const Exit& exit);
 
-// Returns the number after "oom_kill " in a cgroup's file, or 0 if it cannot be read.
-int64_t read_oom_kills(const char* path);
+// Sets `oom_kills` and `stayed_within_limit` from a cgroup's file, unless it cannot be read.
+void read_oom_events(const char* path, Exit& exit);
 
 // Returns the process id that the runtime wrote, or -1.
 int read_pid(int directory, const char* name);

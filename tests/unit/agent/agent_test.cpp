@@ -98,6 +98,41 @@ TEST_CASE("how a container ended decides the last state") {
   }
 }
 
+// The kernel's counters are those of memory.events (Linux 6.12, admin-guide/cgroup-v2.rst).
+TEST_CASE("the reason tells whether the board or the task's limit lacked memory") {
+  enum class End { kEvictedForMemory, kEvictedForDisk, kKilledWithinLimit, kKilled };
+  struct Case {
+    const char* name;
+    End end;
+    int64_t limit_bytes;
+    TaskReason expected;
+  };
+  const Case cases[] = {
+      {"evicted for memory", End::kEvictedForMemory, 1 << 20, TaskReason::kNodeMemory},
+      {"evicted for disk space", End::kEvictedForDisk, 0, TaskReason::kNodePressure},
+      {"killed below its limit", End::kKilledWithinLimit, 1 << 20, TaskReason::kNodeMemory},
+      {"killed without a limit, also in cgroup v1", End::kKilled, 0, TaskReason::kNodeMemory},
+      {"killed at its limit", End::kKilled, 1 << 20, TaskReason::kNone},
+  };
+  for (const Case& one : cases) {
+    CAPTURE(one.name);
+    Bench bench;
+    Task limited = task(1);
+    limited.spec.own().resources.limits.memory_bytes = one.limit_bytes;
+    REQUIRE(bench.assign({limited}));
+    bench.run(1);
+    const bool is_evicted = one.end == End::kEvictedForMemory || one.end == End::kEvictedForDisk;
+    if (is_evicted) bench.agent.evict(id_of(1), "a reason", one.end == End::kEvictedForMemory);
+    ports::ContainerExited exited;
+    exited.exit_code = 137;
+    exited.oom_killed = !is_evicted;
+    exited.stayed_within_limit = one.end != End::kKilled;
+    bench.agent.container_event(kWall, id_of(1), exited);
+    CHECK(bench.state(1) == TaskState::kFailed);
+    CHECK(bench.agent.tasks().at(id_of(1)).status.reason == one.expected);
+  }
+}
+
 TEST_CASE("admission never overcommits, and ended tasks free their reservations") {
   Bench bench(100 << 20);
   const auto reserving = [](uint64_t number) {

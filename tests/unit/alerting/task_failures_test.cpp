@@ -44,7 +44,7 @@ TEST_CASE("which changes of a task are failures") {
                {"a success", kRunning, kComplete, 0},
                {"a stop", kRunning, kShutdown, 0},
                {"a reboot", kRunning, kFailed, 0, {}, TaskReason::kNodeShutdown},
-               {"a lack of memory", kRunning, kFailed, 1, {}, TaskReason::kNodePressure},
+               {"a lack of memory", kRunning, kFailed, 1, {}, TaskReason::kNodeMemory},
                {"local restarts", kRunning, kRunning, 3, {0, 3, "exit 1"}},
                {"local restarts after successes", kRunning, kRunning, 0, {0, 3, ""}}};
   for (const auto& one : cases) {

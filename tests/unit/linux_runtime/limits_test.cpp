@@ -53,6 +53,7 @@ ES_CONTAINER_TEST("a task that exceeds its memory limit is killed and reported a
   CHECK(sandbox.exited(config.task)->exit_code == 137);
   CHECK(sandbox.exited(config.task)->signal == 9);
   CHECK(sandbox.exited(config.task)->oom_killed);
+  CHECK_FALSE(sandbox.exited(config.task)->stayed_within_limit);
 }
 
 ES_CONTAINER_TEST(
@@ -72,6 +73,8 @@ ES_CONTAINER_TEST("a task within its limits runs beside its neighbours") {
       sandbox.script("dd if=/dev/zero of=/dev/null bs=4M count=4 2>/dev/null && echo well");
   config.resources.limits.memory_bytes = 16 << 20;
   CHECK(sandbox.run(config) == "well\n");
+  REQUIRE(sandbox.exited(config.task));
+  CHECK(sandbox.exited(config.task)->stayed_within_limit == (host().layout == cgroup::Layout::kV2));
 }
 
 ES_CONTAINER_TEST("a fork bomb stops at the process limit") {
