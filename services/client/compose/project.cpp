@@ -277,15 +277,19 @@ std::vector<std::string> find_default_files() {
   if (getcwd(here, sizeof here) == nullptr) return {};
   std::string directory;
   for (size_t levels = split_nonempty(here, '/').size() + 1; levels > 0; --levels) {
-    for (const char* stem : {"compose", "docker-compose"}) {
-      for (const char* extension : {".yaml", ".yml"}) {
-        std::vector<std::string> files{directory + stem + extension};
-        if (!os::exists(files[0])) continue;
-        if (const std::string more = directory + stem + ".override" + extension; os::exists(more))
-          files.push_back(more);
-        return files;
+    // The orders are those of Compose 5.5, where any override file goes with any main file.
+    const auto first_of = [&](std::initializer_list<const char*> names) {
+      for (const char* name : names) {
+        if (os::exists(directory + name)) return directory + name;
       }
-    }
+      return std::string();
+    };
+    std::vector<std::string> files{
+        first_of({"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}),
+        first_of({"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml",
+                  "docker-compose.override.yaml"})};
+    if (files[1].empty()) files.pop_back();
+    if (!files[0].empty()) return files;
     directory += "../";
   }
   return {};

@@ -47,6 +47,13 @@ def test_names_come_from_the_directory(lab):
     assert "missing STACK" in board.call("stack", "ps", cwd=lab.directory).stderr
 
 
+def test_any_override_file_goes_with_any_main_file(lab):
+    """Docker Compose 5.5 pairs compose.yaml with docker-compose.override.yml, too."""
+    here = write(lab, "paired", {"app": IDLE})
+    lab.write("paired/docker-compose.override.yml", json.dumps({"services": {"extra": IDLE}}))
+    assert "paired_extra" in lab["m1"].es("stack", "deploy", "--dry-run", cwd=here)
+
+
 def test_files_of_another_project_are_refused(lab):
     board = lab["m1"]
     shop, blog = (write(lab, name, {"db": IDLE | {"environment": {"OF": name}}}, name=name) for name in ("shop", "blog"))
