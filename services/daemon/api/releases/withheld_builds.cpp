@@ -39,14 +39,18 @@ bool was_taken_back(const StackRelease& last, const OfferedBuild& build, const S
   });
 }
 
-// A program and its migration must come from one build, so each takes the other along.
-void add_steps_and_dependents(const StackRelease& release, std::set<std::string>& changed) {
+// A program and its migration must come from one build, so each takes the other along. A step
+// whose build is not withheld stays as it is, so it takes no further service along.
+void add_steps_and_dependents(const StackRelease& release,
+                              const std::map<std::string, ServiceSpec>& withheld,
+                              std::set<std::string>& changed) {
   for (size_t count = 0; std::exchange(count, changed.size()) != changed.size();) {
     for (const ServiceSpec& spec : release.services) {
       for (const Dependency& step : dependencies_of(spec.task->container.labels)) {
-        if (step.condition == DependencyCondition::kCompleted &&
-            (changed.contains(spec.name) || changed.contains(step.service)))
-          changed.insert({spec.name, step.service});
+        if (step.condition != DependencyCondition::kCompleted) continue;
+        if (changed.contains(step.service)) changed.insert(spec.name);
+        if (changed.contains(spec.name) && withheld.contains(step.service))
+          changed.insert(step.service);
       }
     }
   }
@@ -79,7 +83,7 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
     }
   }
   for (const auto& [name, build] : offered) release.offered_builds.push_back(build);
-  add_steps_and_dependents(release, changed);
+  add_steps_and_dependents(release, withheld, changed);
   std::vector<std::string> lines;
   for (ServiceSpec& spec : release.services) {
     const auto kept = withheld.find(spec.name);
