@@ -21,7 +21,8 @@ def service(command="sleep 1d", **keys):
 
 
 def deploy_args(lab, name, services, **sections):
-    return "stack", "deploy", "-c", lab.write("stack.yaml", json.dumps({"services": services, **sections})), name
+    project = {"x-edgeswarm": {"defaults": "swarm"}, "services": services, **sections}
+    return "stack", "deploy", "-c", lab.write("stack.yaml", json.dumps(project)), name
 
 
 def test_versions(lab):
@@ -42,7 +43,7 @@ def test_versions(lab):
         client(*args, "-d")
         wait_for_content(content)
     assert [len(board.get(path)) for path in ("/secrets", "/configs")] == [3, 3]  # the releases keep theirs
-    assert board.es(*args, "--dry-run").endswith("\nNothing would change.")
+    assert board.es(*args, "--dry-run").splitlines()[-1] == "Nothing would change."
     board.es("service", "rollback", "v_app")
     wait_for_content("2")
     board.docker("stack", "rm", "v")

@@ -120,7 +120,7 @@ def test_configs_that_exceed_one_request(lab):
     args = deploy_args(lab, "f", {name: service(configs=[name]) for name in configs}, configs=configs)
     lab["m2"].es(*args, timeout=120)
     assert lab["m2"].es("exec", "f_f", "wc", "-c", "/f") == "450000 /f"
-    assert lab["m2"].es(*args, "--dry-run").endswith("\nNothing would change.")
+    assert lab["m2"].es(*args, "--dry-run").splitlines()[-1] == "Nothing would change."
 
 
 def test_stop_and_start(lab):
