@@ -209,6 +209,9 @@ struct Service {
   // The service is a step that a release has left out. It does not run, and counts as complete.
   bool is_skipped = false;
   bool has_spec_failed = false;  // a release has failed before `spec` had shown that it works
+  // A task with this `spec_version` has failed on the node to which it moved. Nothing moves the
+  // service to make room until it is updated, because that would fail again.
+  std::optional<Version> failed_move_version = {};
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &Service::id), field(2, "Meta", &Service::meta),
@@ -223,7 +226,8 @@ struct Service {
       field(16, "PreviousFailed", &Service::has_previous_failed),
       field(18, "Rollout", &Service::rollout), field(19, "StoppedBy", &Service::stopped_by),
       field(20, "Skipped", &Service::is_skipped),
-      field(21, "SpecFailed", &Service::has_spec_failed));
+      field(21, "SpecFailed", &Service::has_spec_failed),
+      field(22, "FailedMoveVersion", &Service::failed_move_version));
   bool operator==(const Service&) const = default;
 };
 

@@ -114,6 +114,8 @@ enum class TaskReason : uint8_t {
   kVolume = 5,            // it is pending because of where its volumes are
   kNodePressure = 6,      // its node has ended it for lack of disk space, a disk or a volume
   kNodeMemory = 7,        // its node or the kernel has ended it, because the board lacked memory
+  kNoRoom = 8,       // it is pending only because no possible node has room for its reservations
+  kAwaitsMoves = 9,  // it is pending while other tasks move to make room for it
 };
 constexpr auto enum_names(TaskReason) {
   using enum TaskReason;
@@ -124,7 +126,9 @@ constexpr auto enum_names(TaskReason) {
                     EnumName{kNodeShutdown, "node-shutdown"},
                     EnumName{kVolume, "volume"},
                     EnumName{kNodePressure, "node-pressure"},
-                    EnumName{kNodeMemory, "node-memory"}};
+                    EnumName{kNodeMemory, "node-memory"},
+                    EnumName{kNoRoom, "no-room"},
+                    EnumName{kAwaitsMoves, "awaits-moves"}};
 }
 
 // Returns true if the task was ended because its board lacked something.
