@@ -1,11 +1,16 @@
 #include "core/placement/candidate.h"
 
 #include <algorithm>
+#include <set>
+#include <span>
 #include <tuple>
 #include <type_traits>
 
+#include "core/model/restart_policy.h"
+#include "core/placement/data_group.h"
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::placement {
 
@@ -22,11 +27,10 @@ void add_standby(const state::Draft& draft, const VolumeCopy& copy, Candidate& c
                task->meta.created_index >= copy.meta.created_index));
     };
     if (service && !is_suspended(*service) && claim.slot <= slot_count_of(service->spec.mode) &&
-        service->spec.task->resources.reservations != Resources() &&
-        std::ranges::none_of(candidate.standby,
-                             [&](const auto& one) { return one.first == claim; }) &&
+        state::reserves_resources(*service->spec.task) &&
+        std::ranges::count(candidate.standby, claim, &Standby::slot) == 0 &&
         std::ranges::none_of(draft.tasks_of_service(service->id), is_here))
-      candidate.standby.emplace_back(claim, service->spec.task->resources.reservations);
+      candidate.standby.push_back({claim, service->spec.task->resources.reservations, true});
   }
 }
 
@@ -48,6 +52,146 @@ Candidate committed_candidate(const state::Draft& draft, const state::Ref<Node>&
   return candidate;
 }
 
+// Returns the smaller or the larger of each part.
+template <class Choose>
+Resources combined(Resources first, const Resources& second, const Choose& choose) {
+  first.cpu_nano = choose(first.cpu_nano, second.cpu_nano);
+  first.memory_bytes = choose(first.memory_bytes, second.memory_bytes);
+  for (const auto& [kind, count] : second.generic) first.generic.try_emplace(kind, 0);
+  for (auto& [kind, count] : first.generic)
+    count = choose(count, second.generic.contains(kind) ? second.generic.at(kind) : 0);
+  std::erase_if(first.generic, [](const auto& one) { return one.second == 0; });
+  return first;
+}
+Resources max_of(const Resources& a, const Resources& b) {
+  return combined(a, b, std::ranges::max);
+}
+Resources min_of(const Resources& a, const Resources& b) {
+  return combined(a, b, std::ranges::min);
+}
+
+// Returns what `whole` has more than `part`.
+Resources rest_of(Resources whole, const Resources& part) {
+  state::subtract(whole, part);
+  return max_of(whole, {});
+}
+
+// A task that runs for ever would not give the room back.
+bool may_borrow_from(const Service& service, const Task& task) {
+  return task.service_id != service.id &&
+         (is_of_job(task) || task.spec->restart.condition != RestartCondition::kAny) &&
+         shares_data(*service.spec.task, *task.spec);
+}
+
+// Returns what a slot of the service needs now, or would need after a rollback.
+Resources needed_room(const Service& service) {
+  const Resources& now = service.spec.task->resources.reservations;
+  if (!service.previous_spec ||
+      !(is_in_state(service, UpdateState::kUpdating) || is_rolling_out(service)))
+    return now;
+  return max_of(now, service.previous_spec->task->resources.reservations);
+}
+
+// A slot whose data is on a node, and that needs more room there than its tasks hold.
+struct VacantSlot {
+  size_t node_index = 0;
+  Standby room;
+  bool has_just_left = false;  // The draft has ended one of them, so the tables still count that.
+  uint64_t left_at = 0;        // The log index at which its last task has changed; 0 without one.
+};
+
+// An update may shut down the slot's newest task long before it creates the next, for example when a
+// release replaces another.
+bool awaits_next_version(const Service& service, std::span<const state::Ref<Task>> tasks) {
+  if (tasks.empty() || is_suspended(service)) return false;
+  const Task& newest =
+      **std::ranges::max_element(tasks, {}, [](const auto& task) { return creation_index(*task); });
+  return !is_of_job(newest) && newest.desired_state >= TaskState::kShutdown &&
+         (newest.status.state == TaskState::kShutdown ||
+          newest.status.state == TaskState::kPending);
+}
+
+// `tasks` are those of the slot. It keeps no more than one of them had, or a reservation that can
+// never be met would close the node to all other tasks.
+std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref<Service>& service,
+                                     std::span<const state::Ref<Task>> tasks, NodeId node) {
+  const bool is_stopped = service->stopped_by == StoppedBy::kRelease;
+  bool will_return = is_stopped && tasks.empty();
+  state::Ref<Task> last;
+  Resources held, largest;
+  VacantSlot vacant;
+  for (const state::Ref<Task>& task : tasks) {
+    will_return = will_return || state::needs_node(*task) || (is_stopped && task->is_suspended);
+    if (task->node_id != node || state::needs_node(*task)) continue;
+    largest = max_of(largest, task->spec->resources.reservations);
+    if (state::holds_reservation(*task)) {
+      state::add(held, task->spec->resources.reservations);
+      will_return = true;
+    } else if (const state::Ref<Task> committed = draft.base().task(task->id)) {
+      vacant.has_just_left = vacant.has_just_left || state::holds_reservation(*committed);
+    }
+    if (!last || creation_index(*task) > creation_index(*last)) last = task;
+  }
+  if (!will_return && !awaits_next_version(*service, tasks)) return std::nullopt;
+  vacant.room.resources = needed_room(*service);
+  if (is_stopped) vacant.room.stopped = service;
+  if (!last) return vacant;
+  vacant.room.resources = rest_of(min_of(vacant.room.resources, largest), held);
+  if (vacant.room.resources == Resources()) return std::nullopt;
+  vacant.left_at = last->meta.version.index;
+  return vacant;
+}
+
+// Returns what the steps among `tasks` hold that may use the room of the service.
+Resources borrowed_from(const Service& service, const std::vector<state::Ref<Task>>& tasks) {
+  Resources sum;
+  for (const state::Ref<Task>& task : tasks) {
+    if (state::holds_reservation(*task) && may_borrow_from(service, *task))
+      state::add(sum, task->spec->resources.reservations);
+  }
+  return sum;
+}
+
+// A service that a release prunes has stopped for good.
+bool is_pruned(const state::Draft& draft, const Service& service) {
+  return std::ranges::any_of(draft.all<StackRelease>(), [&](const state::Ref<StackRelease>& one) {
+    return one->phase == ReleasePhase::kUpdating &&
+           std::ranges::count(one->pruned, service.spec.name) > 0;
+  });
+}
+
+std::vector<VacantSlot> vacant_slots(const state::Draft& draft, const std::vector<Candidate>& all) {
+  std::map<ServiceId, std::set<std::pair<uint64_t, size_t>>> homes;  // slots and their nodes
+  for (size_t i = 0; i < all.size(); ++i) {
+    for (const state::Ref<VolumeCopy>& listed : draft.base().copies_on(all[i].node->id)) {
+      const state::Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
+      if (!copy || copy->state != CopyState::kBound) continue;
+      for (const VolumeClaim& claim : copy->claims) {
+        const state::Ref<Service> service = draft.service_by_name(claim.service);
+        if (service && needed_room(*service) != Resources() && state::may_be_bound(*service) &&
+            claim.slot <= slot_count_of(service->spec.mode))
+          homes[service->id].emplace(claim.slot, i);
+      }
+    }
+  }
+  std::vector<VacantSlot> found;
+  for (const auto& [id, slots] : homes) {
+    const state::Ref<Service> service = draft.service(id);
+    if (service->stopped_by == StoppedBy::kRelease && is_pruned(draft, *service)) continue;
+    const std::vector<state::Ref<Task>> tasks = draft.tasks_of_service(id);
+    for (const auto& [slot, index] : slots) {
+      const auto own =
+          std::ranges::equal_range(tasks, slot, {}, [](const auto& task) { return task->slot; });
+      auto vacant = vacancy_of(draft, service, {own.begin(), own.end()}, all[index].node->id);
+      if (!vacant) continue;
+      vacant->node_index = index;
+      vacant->room.slot = {service->spec.name, slot};
+      found.push_back(std::move(*vacant));
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
@@ -60,17 +204,28 @@ Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& n
 
 Resources Candidate::free_for(const Task& task) const {
   Resources left = free;
-  for (const auto& [claim, kept] : standby) {
-    if (claim != VolumeClaim{task.service_name, task.slot}) state::subtract(left, kept);
+  for (const Standby& kept : standby) {
+    if (kept.slot != VolumeClaim{task.service_name, task.slot} &&
+        !(kept.stopped && may_borrow_from(*kept.stopped, task)))
+      state::subtract(left, kept.resources);
   }
+  return left;
+}
+
+Resources Candidate::room_for(const Task& task) const {
+  Resources left = free_for(task);
+  state::subtract(left, drafted.reserved);
   return left;
 }
 
 void Candidate::add(const Task& task) {
   drafted.add(task);
-  std::erase_if(standby, [&](const auto& one) {
-    return state::holds_reservation(task) && one.first == VolumeClaim{task.service_name, task.slot};
-  });
+  if (!state::holds_reservation(task)) return;
+  for (Standby& one : standby) {
+    if (one.slot == VolumeClaim{task.service_name, task.slot})
+      one.resources = rest_of(one.resources, task.spec->resources.reservations);
+  }
+  std::erase_if(standby, [](const Standby& one) { return one.resources == Resources(); });
 }
 
 Candidates::Candidates(const state::Draft& draft, const state::Liveness& liveness) {
@@ -96,6 +251,46 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
       if (altered.after) add(*altered.after);
     }
   });
+  keep_room_of_tied_slots(draft);
+}
+
+// A slot keeps its room only if nobody has taken it, as may happen while a stack is stopped. Otherwise,
+// it would keep its neighbours from restarting in their own room.
+void Candidates::keep_room_of_tied_slots(const state::Draft& draft) {
+  std::vector<VacantSlot> slots = vacant_slots(draft, all_);
+  std::ranges::stable_sort(slots, std::greater(), &VacantSlot::left_at);
+  std::map<size_t, Resources> kept, lent;  // by the index of the node
+  for (VacantSlot& vacant : slots) {
+    Candidate& node = all_[vacant.node_index];
+    if (std::ranges::count(node.standby, vacant.room.slot, &Standby::slot) > 0) continue;
+    // What a step holds is not lost, and need not be kept a second time.
+    const Service& service = *draft.service_by_name(vacant.room.slot.service);
+    Resources free = node.free;
+    state::add(free, borrowed_from(service, draft.base().tasks_of_node(node.node->id)));
+    const Resources borrowed = rest_of(borrowed_from(service, draft.tasks_of_node(node.node->id)),
+                                       lent[vacant.node_index]);
+    if (!vacant.has_just_left) {
+      if (!state::fits(free, kept[vacant.node_index], vacant.room.resources)) continue;
+      state::add(kept[vacant.node_index], vacant.room.resources);
+    }
+    state::add(lent[vacant.node_index], min_of(borrowed, vacant.room.resources));
+    vacant.room.resources = rest_of(vacant.room.resources, borrowed);
+    node.standby.push_back(std::move(vacant.room));
+  }
+}
+
+void Candidates::keep(NodeId node, Standby room) {
+  if (const auto index = index_of(node)) all_[*index].standby.push_back(std::move(room));
+}
+
+Candidates Candidates::with_unlimited_resources() const {
+  constexpr int64_t kUnlimited = INT64_MAX / 2;
+  Candidates unlimited = *this;
+  for (Candidate& one : unlimited.all_) {
+    one.free.cpu_nano = one.free.memory_bytes = kUnlimited;
+    for (auto& [kind, count] : one.free.generic) count = kUnlimited;
+  }
+  return unlimited;
 }
 
 std::optional<size_t> Candidates::index_of(NodeId node) const {

@@ -15,6 +15,18 @@
 
 namespace es::placement {
 
+// Room that a node keeps free for one slot, which has no task there at the moment.
+struct Standby {
+  VolumeClaim slot;
+  Resources resources;
+  bool is_for_failover = false;
+  // Set if a release has stopped the slot's service. A step that shares its data may use the room,
+  // because the service may have stopped for that step.
+  state::Ref<Service> stopped = {};
+
+  bool operator==(const Standby&) const = default;
+};
+
 struct Candidate {
   state::Ref<Node> node;
   NodeState state = NodeState::kUnknown;
@@ -24,11 +36,13 @@ struct Candidate {
 
   bool has_inventory = false;  // see Liveness::has_inventory()
   bool is_isolated = false;    // see state::is_isolated()
-  // What the node keeps free for the slots that would fail over to it, or are about to start on it.
-  std::vector<std::pair<VolumeClaim, Resources>> standby = {};
+  // For the slots that would fail over to the node, or are about to start on it again.
+  std::vector<Standby> standby = {};
 
   // Returns `free` without what is kept for other slots than that of the task.
   Resources free_for(const Task& task) const;
+  // Returns what the task could reserve now, which is free_for() less the draft's reservations.
+  Resources room_for(const Task& task) const;
   // Counts the task, in the place of what was kept for it.
   void add(const Task& task);
 
@@ -41,6 +55,9 @@ struct Candidate {
   bool is_impaired() const { return node->description.board.is_impaired(); }
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
+  int64_t expected_memory_bytes() const {
+    return committed->expected_memory_bytes + drafted.expected_memory_bytes;
+  }
   int64_t disconnected_count() const {
     return committed->disconnected_count + drafted.disconnected_count;
   }
@@ -49,7 +66,8 @@ struct Candidate {
   }
 };
 
-// Returns the node as a candidate for a task that is already on it, without counting that task.
+// Returns the node as a candidate for a task that is already on it, without counting that task. It
+// keeps room for failovers, but none for slots that restart.
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
                             const Task& task);
 
@@ -66,8 +84,16 @@ class Candidates {
   // Call these when the draft adds a task to its node, or removes it.
   void add(const Task& task);
   void remove(const Task& task);
+  // Has the node keep this room, too. No effect if it is gone.
+  void keep(NodeId node, Standby room);
+
+  // Returns the same nodes with so many resources that each task fits. A task that finds a node only
+  // among these lacks nothing but room.
+  Candidates with_unlimited_resources() const;
 
  private:
+  void keep_room_of_tied_slots(const state::Draft& draft);
+
   std::vector<Candidate> all_;
   std::map<NodeId, size_t> indexes_;
 };

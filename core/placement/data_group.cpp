@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "core/model/host_path.h"
+#include "core/model/limits.h"
 #include "core/placement/filter.h"
 #include "core/state/affinity.h"
 #include "core/state/new_task.h"
@@ -108,6 +109,25 @@ std::string misfit_of(const state::Draft& draft, const Task& own,
     add(task);
   }
   return {};
+}
+
+// Replicas that share a node choose one with room for them all, if there is one.
+void prefer_room_for_replicas(const Service& own, const std::vector<Ref<Service>>& group,
+                              const Task& task, const Candidates& candidates,
+                              std::vector<size_t>& passing) {
+  Resources needed;
+  const auto add_replicas = [&](const Service& service) {
+    const uint64_t count = std::min<uint64_t>(slot_count_of(service.spec.mode), kMaxTasksPerNode);
+    for (uint64_t i = 0; i < count; ++i)
+      state::add(needed, service.spec.task->resources.reservations);
+  };
+  add_replicas(own);
+  for (const Ref<Service>& service : group) add_replicas(*service);
+  std::vector<size_t> roomy = passing;
+  std::erase_if(roomy, [&](size_t i) {
+    return !state::fits(candidates.all()[i].room_for(task), {}, needed);
+  });
+  if (!roomy.empty()) passing = std::move(roomy);
 }
 
 // Returns true if a task that cannot run at `home` may choose another node for the services that
@@ -224,6 +244,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
     return homes.empty() ? !(misfit = misfit_of(draft, task, group, candidates.all()[i])).empty()
                          : !homes.contains(i);
   });
+  if (passing.size() > 1) prefer_room_for_replicas(*service, group, task, candidates, passing);
   if (!passing.empty()) return {};
   const std::string shared =
       (state::has_affinity(draft, task) ? "it must share a node with " : "it shares data with ") +

@@ -224,9 +224,11 @@ std::string missing_resources(const Request& request, const Candidates& candidat
   }
   if (best == nullptr) return {};
   return ": " +
-         shortage_text(task.spec->resources.reservations, best->free_for(task),
+         shortage_text(task.spec->resources.reservations, best->room_for(task),
                        best->node->description.hostname) +
-         (best->standby.empty() ? "" : ", beside what it keeps for a failover");
+         (std::ranges::any_of(best->standby, &Standby::is_for_failover)
+              ? ", beside what it keeps for a failover"
+              : "");
 }
 
 Request request_for(const state::Draft& draft, const Task& task) {

@@ -15,6 +15,7 @@ void NodeUsage::count(const Task& task, int sign) {
   }
   if (task.desired_state > TaskState::kComplete) return;
   task_count += sign;
+  expected_memory_bytes += sign * state::expected_memory_bytes(*task.spec);
   const auto it = service_counts.try_emplace(task.service_id).first;
   if ((it->second += sign) == 0) service_counts.erase(it);
 }

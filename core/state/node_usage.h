@@ -17,6 +17,7 @@ struct NodeUsage {
   int64_t held_count = 0;  // the number of these tasks
   // How many of them should run. The spread does not count tasks that are being stopped.
   int64_t task_count = 0;
+  int64_t expected_memory_bytes = 0;            // of those; see state::expected_memory_bytes()
   int64_t disconnected_count = 0;               // how many of them may resume
   std::map<ServiceId, int64_t> service_counts;  // task_count by service; never 0
   std::map<PortKey, int64_t> host_ports;        // how many tasks have it; never 0

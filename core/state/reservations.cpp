@@ -1,5 +1,7 @@
 #include "core/state/reservations.h"
 
+#include <algorithm>
+
 namespace es::state {
 
 bool holds_reservation(const Task& task) {
@@ -13,6 +15,23 @@ Resources allocatable(const Node& node) {
 }
 
 bool runs_tasks(const Node& node) { return node.description.resources.cpu_nano > 0; }
+
+int64_t expected_memory_bytes(const TaskSpec& spec) {
+  constexpr int64_t kWithoutLimitBytes = 128 << 20;
+  // A limit is often far above what a program uses.
+  constexpr int64_t kMaxCountedLimitBytes = 512 << 20;
+  // The sum of a node's tasks must not overflow in memory_share().
+  constexpr int64_t kMaxCountedReservationBytes = int64_t{1} << 40;
+  const int64_t reserved = spec.resources.reservations.memory_bytes;
+  const int64_t limit = spec.resources.limits.memory_bytes;
+  if (reserved > 0) return std::min(reserved, kMaxCountedReservationBytes);
+  return limit > 0 ? std::min(limit, kMaxCountedLimitBytes) : kWithoutLimitBytes;
+}
+
+int64_t memory_share(const Node& node, int64_t bytes) {
+  return (bytes >> 10) * 1'000'000 /
+         std::max<int64_t>(node.description.resources.memory_bytes >> 10, 1);
+}
 
 void add(Resources& sum, const Resources& part) {
   sum.cpu_nano += part.cpu_nano;

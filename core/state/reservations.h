@@ -19,6 +19,17 @@ Resources allocatable(const Node& node);
 // chooses it, and never counts it among the nodes that did not fit.
 bool runs_tasks(const Node& node);
 
+// Returns the memory that a task counts as when nodes are ranked: its reservation; without one, its
+// limit, but at most 512 MiB; without either, 128 MiB. It never keeps a task from a node.
+int64_t expected_memory_bytes(const TaskSpec& spec);
+// Returns `bytes` in millionths of the memory that the node offers. It may be more than the whole.
+int64_t memory_share(const Node& node, int64_t bytes);
+
+// Returns true if the task reserves any processor time, memory or generic resource.
+inline bool reserves_resources(const TaskSpec& spec) {
+  return spec.resources.reservations != Resources();
+}
+
 void add(Resources& sum, const Resources& part);
 void subtract(Resources& sum, const Resources& part);
 // True if `wanted` fits into offer - taken, in every part.
