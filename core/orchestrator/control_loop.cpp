@@ -22,6 +22,7 @@
 #include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/volume_supervisor.h"
 #include "core/orchestrator/work_queue.h"
+#include "core/state/reservations.h"
 
 namespace es::orchestrator {
 
@@ -43,6 +44,8 @@ struct ControlLoop::Impl {
   std::set<std::string> names_of_removed;  // a new service with such a name may wait for its tasks
   bool started = false;
   bool needs_resync = true;
+  bool has_freed_room =
+      false;  // so a waiting successor may now fit in the place of its predecessor
   bool above_high_water = false;
   uint64_t seen_liveness_changes = 0;
 
@@ -69,6 +72,9 @@ struct ControlLoop::Impl {
   }
   void track(const state::Altered<Task>& task) {
     services.add(task.object().service_id);
+    if (task.before && state::holds_reservation(*task.before) &&
+        !(task.after && state::holds_reservation(*task.after)))
+      has_freed_room = true;
     if (mounts_named_volume(*task.object().spec)) volumes.mark_dirty();  // a move may wait for it
     if (task.before && task.before->desired_state == TaskState::kRemove &&
         is_stateful(*task.before))
@@ -220,6 +226,9 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
     for (const ServiceId id : impl.global_services) impl.services.add(id);
     for (const ServiceId id : impl.device_users) impl.services.add(id);
     for (const ServiceId id : impl.updates.in_progress()) impl.services.add(id);
+  }
+  if (std::exchange(impl.has_freed_room, false)) {
+    for (const auto& [service, task] : impl.updates.successors()) impl.services.add(service);
   }
   for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);
   impl.restart_decisions = std::move(round.restart_decisions);

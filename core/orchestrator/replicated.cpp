@@ -45,16 +45,21 @@ void finish_moves(Round& round, const Service& service) {
     if (is_on_invalid_node(round, *task) ||
         is_dirty(service, *task, round.draft.node(task->node_id).get())) {
       round.set_desired(*task, TaskState::kRemove);
-    } else if (is_serving(task->status)) {
+    } else if (is_serving(task->status) || (task->desired_state == TaskState::kReady &&
+                                            task->status.state == TaskState::kReady)) {
+      // A stop-first move has its image now, and starts when the old task has ended.
       round.set_desired(*old, TaskState::kShutdown);
-    } else if (is_terminal(task->status.state) || !task->status.err.empty()) {
+    } else if (is_terminal(task->status.state) || !task->status.err.empty() ||
+               is_unhealthy(task->status)) {
       round.set_desired(*task, TaskState::kRemove);
       round.restart_decisions.push_back({*task, {}, false, true});
       Task staying = *old;
       staying.home_node = {};
       round.draft.put(std::move(staying));
       Service ended = service;
-      if (std::exchange(ended.is_rebalancing, false)) round.draft.put(std::move(ended));
+      ended.is_rebalancing = false;
+      if (!state::needs_node(*task)) ended.failed_move_version = service.spec_version;
+      round.draft.put(std::move(ended));
     }
   }
 }

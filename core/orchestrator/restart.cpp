@@ -280,6 +280,9 @@ void RestartSupervisor::start_ready(Round& round, const Service& service,
             return one.successor->id == task->id;
           }))
         continue;
+      if (const state::Ref<Task> old = round.draft.task(task->replaces);
+          old && old->desired_state <= TaskState::kRunning)
+        continue;  // It moves its slot, and must not run beside the old task.
       if (!of_removed) of_removed = writers_of_removed_service(round, service);
       if (may_start(round, slot, *task, *of_removed))
         round.set_desired(*task, working_state(service));

@@ -27,14 +27,16 @@ bool job_mounts_both(const state::Draft& draft, const std::string& first,
   });
 }
 
-// Prefers a node that has most of the data already, and then the one with the fewest tasks.
+// Prefers a node that has most of the data already, and then the one whose memory is least full.
 Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
                            const VolumeCopies& copies, const std::map<NodeId, uint32_t>& failures) {
   const auto rank = [&](const Node& node) {
-    return std::tuple(failures.contains(node.id) ? failures.at(node.id) : 0,
-                      copies.front()->mirror_on(node.id) == nullptr,
-                      node.description.board.is_impaired(),
-                      draft.base().usage_of(node.id).task_count, node.meta.created_index);
+    return std::tuple(
+        failures.contains(node.id) ? failures.at(node.id) : 0,
+        copies.front()->mirror_on(node.id) == nullptr, node.description.board.is_impaired(),
+        state::memory_share(node, draft.base().usage_of(node.id).expected_memory_bytes +
+                                      state::expected_memory_bytes({})),
+        node.meta.created_index);
   };
   const OwnerCheck owners(draft, liveness, copies);
   Ref<Node> best;

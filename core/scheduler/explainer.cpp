@@ -50,7 +50,15 @@ PendingReason Explainer::volume_reason(const Request& request) const {
     if (!copy.promoted_from.empty())
       return {"the mirror of volume " + copy.name + " on " + copy.hostname + " is being promoted"};
   }
-  std::string fault = fault_of(request, copy.node_id);
+  // The remedy for a lack of room depends on all other tasks, so `status` finds it when it is asked.
+  using placement::Filter;
+  const bool lacks_room = owner != nullptr && first_failure(request, *owner) == Filter::kResources;
+  const auto other =
+      lacks_room ? first_failure(request, *owner, {Filter::kResources}) : std::nullopt;
+  std::string fault =
+      other ? why_ineligible(*other, request, *owner) : fault_of(request, copy.node_id);
+  if (lacks_room && !other)
+    return {copy.title() + " is on " + state::hostname_of(draft_, copy) + ", which " + fault};
   const DeviceConstraint& wanted = request.devices;
   const std::vector<NodeId> nodes =
       wanted.devices.empty() ? std::vector<NodeId>() : nodes_with(wanted);

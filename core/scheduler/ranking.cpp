@@ -6,6 +6,7 @@
 
 #include "core/base/assert.h"
 #include "core/state/constraint.h"
+#include "core/state/reservations.h"
 
 namespace es::scheduler {
 
@@ -31,6 +32,12 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 }
 
 }  // namespace
+
+MemoryLoad memory_load(const Task& task, const placement::Candidate& node) {
+  return {node.node->description.resources.memory_bytes < task.spec->resources.limits.memory_bytes,
+          state::memory_share(
+              *node.node, node.expected_memory_bytes() + state::expected_memory_bytes(*task.spec))};
+}
 
 std::vector<int64_t> spread_load(const Task& task, const std::vector<placement::Candidate>& all,
                                  size_t index) {
@@ -66,10 +73,12 @@ size_t best_candidate(const Task& task, const std::vector<placement::Candidate>&
     keep_least_loaded(preference.spread.descriptor, task.service_id, all, among, branch);
   }
   const auto rank = [&](size_t i) {
-    return std::tuple{failures_on(i), all[i].count_of(task.service_id), all[i].task_count(), i};
+    return std::tuple{failures_on(i), all[i].count_of(task.service_id), memory_load(task, all[i]),
+                      all[i].task_count(), i};
   };
-  return *std::min_element(branch.begin(), branch.end(),
-                           [&](size_t a, size_t b) { return rank(a) < rank(b); });
+  auto best = rank(branch.front());
+  for (const size_t i : branch) best = std::min(best, rank(i));
+  return std::get<4>(best);
 }
 
 }  // namespace es::scheduler

@@ -13,10 +13,20 @@ namespace es::scheduler {
 // if the service fails often on all others. Then come the preferences: at each
 // level, it chooses the label value whose nodes (including those that do not pass) have the fewest
 // tasks of the service. Then, among these nodes: fewest recent failures once there are too many,
-// fewest tasks of the service, fewest tasks, oldest member.
+// fewest tasks of the service, lowest memory_load(), fewest tasks, oldest member.
 size_t best_candidate(const Task& task, const std::vector<placement::Candidate>& all,
                       const std::vector<size_t>& passing, const FailureTracker& failures,
                       Instant now);
+
+// How full a node would be with one more task. Lower is better, compared in this order.
+struct MemoryLoad {
+  bool is_below_limit = false;  // The node offers less memory than the task's limit.
+  int64_t share_millionths = 0;
+
+  auto operator<=>(const MemoryLoad&) const = default;
+};
+// Pre: `node` does not count the task.
+MemoryLoad memory_load(const Task& task, const placement::Candidate& node);
 
 // Returns how many tasks of the service share each preference's label value with the node
 // all[index], and last how many are on that node. Lower is better, compared in this order.

@@ -4,13 +4,9 @@
 #include <optional>
 #include <vector>
 
-#include "core/model/restart_policy.h"
-#include "core/model/task_volumes.h"
 #include "core/placement/filter.h"
+#include "core/scheduler/moves.h"
 #include "core/scheduler/ranking.h"
-#include "core/state/affinity.h"
-#include "core/state/new_task.h"
-#include "core/state/reservations.h"
 
 namespace es::scheduler {
 namespace {
@@ -23,28 +19,6 @@ constexpr int kMaxFlaps = 2;  // the delay doubles this often
 bool is_displaced(const Ref<Task>& task) {
   return task && !task->home_node.empty() && task->home_node != task->node_id &&
          task->desired_state <= TaskState::kRunning;
-}
-
-// Returns true if no task of the service is on its way in or out. Pending tasks without a node, and
-// tasks on lost nodes, may stay as they are for a long time, and do not count.
-bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId service) {
-  return std::ranges::all_of(draft.tasks_of_service(service), [&](const Ref<Task>& task) {
-    if (is_terminal(task->status.state) || liveness.of(task->node_id) != NodeState::kReady)
-      return true;
-    if (task->desired_state > TaskState::kRunning) return false;
-    const Ref<Task> old = draft.task(task->replaces);
-    return !old || old->desired_state > TaskState::kRunning;
-  });
-}
-
-bool can_move(const Draft& draft, const Task& task) {
-  return task.desired_state == TaskState::kRunning && is_serving(task.status) && !is_of_job(task) &&
-         task.spec->restart.condition != RestartCondition::kNone &&
-         !state::has_affinity(draft, task) && !is_stateful(task) && !names_devices(*task.spec);
-}
-
-bool is_updating(const Service& service) {
-  return is_update_in_progress(service) || is_update_paused(service);
 }
 
 // Compares the nodes as they would be without the moving task.
@@ -97,7 +71,8 @@ class MovePlanner {
 
   std::vector<int64_t> load(const Task& task, size_t index) const {
     std::vector<int64_t> levels = spread_load(task, candidates_.all(), index);
-    levels.push_back(node(index).task_count());
+    const MemoryLoad memory = memory_load(task, node(index));
+    levels.insert(levels.end(), {memory.is_below_limit, memory.share_millionths});
     return levels;
   }
 
@@ -121,14 +96,8 @@ class MovePlanner {
   }
 
   void begin_move(const Service& service, const Task& old, NodeId to) {
-    Task task = state::new_task_of(service, TaskId::draw(prng_), wall_);
-    task.slot = old.slot;
-    task.node_id = to;
-    task.desired_state = TaskState::kRunning;
-    task.attempt = old.spec_version == task.spec_version ? old.attempt : 0;
-    task.replaces = old.id;
-    if (old.home_node != old.node_id && old.home_node != to) task.home_node = old.home_node;
-    draft_.put(std::move(task));
+    draft_.put(
+        new_moving_task(service, old, to, UpdateOrder::kStartFirst, TaskId::draw(prng_), wall_));
   }
 
   Draft& draft_;
@@ -150,6 +119,7 @@ void forget_home(Draft& draft, const std::set<TaskId>& tasks) {
 
 void Rebalancer::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { this->track(altered); }, event);
+  room_maker_.on_event(event);
 }
 
 void Rebalancer::forget_failed_move(const state::Altered<Task>& task) {
@@ -210,6 +180,16 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
   draft.each_change([this]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Task>) this->forget_failed_move(altered);
   });
+  if (now < move_deadline_ && is_settled(draft, liveness, moving_)) move_deadline_ = {};
+  const bool is_moving = now < move_deadline_;
+  const Instant due = room_maker_.run(draft, liveness, now, wall, prng, !is_moving);
+  if (room_maker_.is_busy()) return due;
+  return earlier(earlier(due, is_moving ? move_deadline_ : kNever),
+                 spread(draft, liveness, now, wall, prng));
+}
+
+Instant Rebalancer::spread(Draft& draft, const state::Liveness& liveness, Instant now,
+                           WallTime wall, Prng& prng) {
   if (displaced_.empty() && requested_.empty() && refilling_.empty()) return kNever;
 
   // Ending a drain or a pause moves nothing.
@@ -217,7 +197,7 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
     const Ref<Node> home = draft.node(id);
     if (!home || home->spec.availability != NodeAvailability::kActive) forget_home(draft, tasks);
   }
-  if (now < move_deadline_ && !is_settled(draft, liveness, moving_)) return move_deadline_;
+  if (now < move_deadline_) return move_deadline_;
 
   std::optional<MovePlanner> planner;  // it costs as much as the nodes are many
   std::map<ServiceId, bool> settled;

@@ -1,6 +1,6 @@
 #pragma once
-// Rebalancer: moves stateless tasks back to a node that has returned, and spreads a service again
-// on request (docs/decisions/0027). It only begins a move, by adding a task on the new node to the
+// Rebalancer: moves stateless tasks back to a node that has returned, spreads a service again on
+// request (docs/decisions/0027), and has its RoomMaker move tasks for one that finds no room. It only begins a move, by adding a task on the new node to the
 // slot. The control loop stops the old task when the new one serves.
 //
 // Each leader has its own. What is left to do is in the tables: Task::home_node and
@@ -12,6 +12,7 @@
 #include "core/base/prng.h"
 #include "core/model/reschedule_policy.h"
 #include "core/placement/candidate.h"
+#include "core/scheduler/room_maker.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
 #include "core/state/liveness.h"
@@ -34,6 +35,8 @@ class Rebalancer {
   // due if nothing changes before, or kNever.
   Instant run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
               Prng& prng);
+  // For the run of the scheduler that follows.
+  const RoomMoves& room_moves() const { return room_maker_.moves(); }
 
  private:
   struct Stability {
@@ -44,6 +47,8 @@ class Rebalancer {
     int flaps = 0;
   };
 
+  Instant spread(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
+                 Prng& prng);
   void track(const state::Altered<Task>& task);
   void track(const state::Altered<Service>& service);
   void track(const state::Altered<Node>& node);
@@ -64,6 +69,7 @@ class Rebalancer {
   bool is_started_ = false;
   ServiceId moving_;  // the service of the latest move
   Instant move_deadline_;
+  RoomMaker room_maker_;
 };
 
 }  // namespace es::scheduler

@@ -2,10 +2,10 @@
 // Scheduler: chooses nodes for waiting tasks, or explains why there is none. Each leader has its
 // own. It remembers only recent failures, and the explanations for waiting tasks.
 //
-// It places tasks like Docker Swarm: among the nodes that pass all filters, it chooses the one with
-// the fewest tasks of the service, then the one with the fewest tasks in total. A node on which the
-// service failed five times in five minutes comes last. Preferences take priority and spread tasks
-// over label values.
+// Among the nodes that pass all filters, it chooses the one with the fewest tasks of the service, as
+// Docker Swarm does, and then the one whose memory would be least full (docs/decisions/0103). A node on
+// which the service failed five times in five minutes comes last. Preferences take priority and spread
+// tasks over label values.
 //
 // It tries tasks without a node again when one may fit: after a change of a node, or of the
 // resources that its tasks use.
@@ -16,6 +16,7 @@
 #include "core/base/time.h"
 #include "core/placement/pending_reason.h"
 #include "core/scheduler/failures.h"
+#include "core/scheduler/room_maker.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
 #include "core/state/liveness.h"
@@ -32,9 +33,9 @@ class Scheduler {
   void resync();
 
   // Call this on the draft after the control loop. Without a change, a second run writes nothing.
-  // `wall` is only for timestamps. `successors` go first.
+  // `wall` is only for timestamps. `successors` go first. `moves` are those of the rebalancer.
   void run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
-           const state::Successors& successors = {});
+           const state::Successors& successors = {}, const RoomMoves& moves = {});
   // When run() must be called even if nothing changes.
   Instant next_deadline() const { return reports_due_; }
 
@@ -56,6 +57,7 @@ class Scheduler {
   Instant reports_due_ = kNever;
   bool has_new_names_ = false;  // since the last run
   uint64_t seen_liveness_changes_ = 0;
+  RoomMoves seen_moves_;
 };
 
 }  // namespace es::scheduler

@@ -1,6 +1,7 @@
 #include "tests/scenario/cluster_scenario.h"
 
 #include <array>
+#include <cstdio>
 #include <memory>
 
 #include "core/base/text.h"
@@ -86,6 +87,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"manager-up", &ClusterScenario::manager_up},
       Handler{"run", &ClusterScenario::run_time},
       Handler{"mark", &ClusterScenario::mark},
+      Handler{"show-placement", &ClusterScenario::show_placement},
       Handler{"expect", &ClusterScenario::expect},
       Handler{"expect-sound", &ClusterScenario::expect_sound},
   };
@@ -445,6 +447,19 @@ Status ClusterScenario::run_time(Line& line) {
   ES_TRY(const Duration time, parse_duration(text));
   ES_CHECK(line.finish());
   world_.run(time);
+  return {};
+}
+
+Status ClusterScenario::show_placement(Line& line) {
+  ES_CHECK(line.finish());
+  ES_TRY(const state::Tables* const tables, world_.tables());
+  std::string text = "placement";
+  for (const auto& [id, task] : tables->rows<Task>()) {
+    if (task->desired_state != TaskState::kRunning || !is_serving(task->status)) continue;
+    text += " " + task->service_name + "." + std::to_string(task->slot) + "," +
+            world_.node_name(task->node_id) + "," + task->spec->container.image;
+  }
+  std::puts(text.c_str());
   return {};
 }
 

@@ -82,6 +82,7 @@ class ClusterScenario {
   Status manager_up(Line& line);
   Status run_time(Line& line);
   Status mark(Line& line);
+  Status show_placement(Line& line);
 
   Status expect(Line& line);
   Status expect_sound(Line& line);

@@ -133,9 +133,16 @@ struct DraftDescriber {
       add(std::move(record), {}, task.id);
     }
     if (const auto old = draft.task(task.replaces); old && altered.created()) {
-      LogRecord record =
-          task_record("task moved", *old,
-                      old->home_node == task.node_id ? "its node is back" : kRequestedByClient);
+      const auto service = draft.service(task.service_id);
+      const bool makes_room =
+          std::ranges::any_of(draft.base().waiting_tasks(), [&](const auto& group) {
+            const auto waiting = draft.task(*group.second.begin());
+            return waiting && waiting->status.reason == TaskReason::kAwaitsMoves;
+          });
+      LogRecord record = task_record("task moved", *old,
+                                     makes_room ? "another task needs its room"
+                                     : service && service->is_rebalancing ? kRequestedByClient
+                                                                          : "its node is back");
       record.fields.push_back({"new_task", task.id});
       record.fields.push_back({"new_hostname", hostname(task.node_id)});
       add(std::move(record), {}, task.id);

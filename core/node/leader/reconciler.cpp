@@ -44,7 +44,8 @@ std::vector<orchestrator::RestartDecision> Reconciler::run(Step& step, state::Dr
   loop_deadline_ = loop_.run(draft, liveness, step.now, step.wall);
   loop_deadline_ =
       earlier(loop_deadline_, rebalancer_.run(draft, liveness, step.now, step.wall, step.prng));
-  scheduler_.run(draft, liveness, step.now, step.wall, loop_.successors());
+  scheduler_.run(draft, liveness, step.now, step.wall, loop_.successors(),
+                 rebalancer_.room_moves());
   loop_deadline_ = earlier(loop_deadline_, scheduler_.next_deadline());
   allocator_.run(draft, step.prng, step.wall);
   return loop_.take_restart_decisions();

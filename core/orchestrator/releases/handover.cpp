@@ -17,9 +17,11 @@ bool is_over(const Round& round, const Task& task) {
 }
 
 // The scheduler's error may be from before a node became ready, so the filters are asked again.
+// While other tasks move for the successor, one of them may still need its room back.
 bool needs_room_of(const Round& round, const Task& successor, const Task& old) {
   const state::Draft& draft = round.draft;
   return state::needs_node(successor) && !successor.status.err.empty() &&
+         successor.status.reason != TaskReason::kAwaitsMoves &&
          round.liveness.of(old.node_id) == NodeState::kReady &&
          placement::fits_in_place_of(draft, successor, old) &&
          placement::first_failure(
