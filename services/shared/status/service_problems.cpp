@@ -72,9 +72,10 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
                 "its device " + *service.missing_device + " has gone; the task runs without it",
                 "edgeswarm device ls");
   const size_t count_before = all.size();
-  found.error("crash-loop",
-              slots_text(service.crash_looping, "is in a crash loop", "are in a crash loop"),
-              kServiceLogs);
+  if (service.crash_looping)
+    found.error("crash-loop",
+                slots_text(service.crash_looping, "is in a crash loop", "are in a crash loop"),
+                either(service.crash_looping->advice, kServiceLogs));
   found.error("task-failed", slots_text(service.failed, "has failed", "have failed"), kServiceLogs);
   if (service.pending)
     found.error("task-pending", slots_text(service.pending, "is pending", "are pending"),

@@ -67,9 +67,10 @@ std::string error_cell(const std::string& error, bool no_trunc) {
 }
 
 // The reason why a task waits is not cut if it names the volumes and their nodes, and
-// often a command.
+// often a command, or the tasks that move for it.
 bool has_remedy(const Json& task) {
-  return text_at(task, "/Status/Reason") == to_string(TaskReason::kVolume);
+  const std::string reason = text_at(task, "/Status/Reason");
+  return reason == to_string(TaskReason::kVolume) || reason == to_string(TaskReason::kAwaitsMoves);
 }
 
 // Why a task that is being prepared waits; it has no error. Empty if it does not wait.

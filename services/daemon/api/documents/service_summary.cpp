@@ -12,8 +12,8 @@
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/slot.h"
-#include "core/placement/filter.h"
 #include "core/state/constraint.h"
+#include "services/daemon/api/documents/room_advice.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
@@ -151,13 +151,6 @@ schema::JobOverview job_overview(const JobSchedule& schedule, const JobStatus& s
 
 }  // namespace
 
-// The amounts are not in the task's error, which is Swarm's, and would be written at each change.
-std::string missing_resources(const ClusterBackend& cluster, const Task& task) {
-  const state::Liveness liveness = liveness_of(cluster);
-  const state::Draft draft(*cluster.tables());
-  return placement::missing_resources(placement::request_for(draft, task), {draft, liveness});
-}
-
 void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
                  const ClusterBackend& cluster) {
   std::map<std::pair<uint64_t, NodeId>, SlotSummary> slots;
@@ -171,9 +164,15 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
     auto [member, reason] = classify_slot(slot, cluster);
     if (member == nullptr) continue;
     std::optional<schema::SlotCount>& counted = out.*member;
-    if (!counted && member == &ServiceOverview::pending)
-      reason += missing_resources(cluster, *slot.newest);
-    if (!counted) counted = {0, shortened(reason, kMaxReasonBytes), *slot.newest->status.advice};
+    if (!counted) {
+      RoomAdvice room;
+      if (member == &ServiceOverview::pending)
+        room = advice_for_pending(cluster, *slot.newest);
+      else if (member == &ServiceOverview::crash_looping && slot.last_failed != nullptr)
+        room = advice_for_killed(cluster, *slot.last_failed);
+      counted = {0, shortened(reason + room.text, kMaxReasonBytes),
+                 room.command.empty() ? *slot.newest->status.advice : room.command};
+    }
     ++counted->count;
   }
 }
@@ -187,10 +186,11 @@ static void count_recurring(ServiceOverview& out, const Service& service,
            service, state::Draft(*backends.cluster.tables()).tasks_of_service(service.id))) {
     if (const auto crash = orchestrator::recurring_crash(service, slot, now);
         crash && !out.crash_looping) {
+      const RoomAdvice room = advice_for_killed(backends.cluster, *crash->last);
       out.crash_looping = {1,
                            "it keeps failing, about every " + age_text(crash->interval) + ": " +
-                               shortened(crash->last->status.err, kMaxReasonBytes),
-                           {}};
+                               shortened(crash->last->status.err + room.text, kMaxReasonBytes),
+                           room.command};
     }
     if (!service.job_status || out.failed || !is_wanted(*slot.tasks.back())) continue;
     const Task* failed = nullptr;

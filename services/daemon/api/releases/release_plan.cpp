@@ -6,6 +6,7 @@
 #include "core/model/container_name.h"
 #include "core/model/static_address.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/scheduler/forecast.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 #include "platform/linux/layers/byte_source.h"
@@ -433,6 +434,10 @@ class ReleasePlanner {
     for (const std::string& name : release.pruned) {
       if (is_new) tell(lines, "remove", "service " + name);
     }
+    if (!is_new || !inputs_.request.is_dry_run) return;
+    for (const scheduler::Misfit& one : scheduler::forecast_misfits(draft_, liveness_, release))
+      lines.push_back(std::to_string(one.task_count) + (one.task_count == 1 ? " task" : " tasks") +
+                      " of service " + one.service + " would not fit: " + one.reason);
   }
 
   const Call& call_;
