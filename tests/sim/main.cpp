@@ -1,7 +1,7 @@
 // simulate: runs simulated clusters, one seed after the other.
 //
 //     simulate [--seeds N] [--from S] [--seed S] [--twice K] [--jobs J] [--trace [LINES]] [--hash]
-//              [--no-shrink] [--stacks]
+//              [--no-shrink] [--stacks|--placement]
 //     simulate --raft [--seeds N] [--from S] [--seed S]
 //     simulate --speed
 //     simulate --nodes N
@@ -10,7 +10,8 @@
 // runs the seeds in J processes. If a seed fails, simulate shrinks it and prints the end of its
 // trace; --trace always prints the end of the trace. --hash prints each seed's trace hash. --raft
 // runs Raft alone (tests/sim/raft_run.h), with more faults and many more seeds a second.
-// With --stacks, each seed has the releases of a drawn stack, and no other clients.
+// With --stacks, each seed has the releases of a drawn stack, and no other clients. With
+// --placement, it has unequal boards, and a stack that hardly fits.
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -43,7 +44,7 @@ constexpr int kMaxShrinkRuns = 120;
 struct Arguments {
   bool raft = false;
   bool speed = false;
-  bool stacks = false;
+  es::sim::Load load = es::sim::Load::kMixed;
   uint64_t seeds = 500;
   uint64_t from = 1;
   uint64_t twice = 10;
@@ -74,8 +75,8 @@ bool parse(int argc, char** argv, Arguments& out) {
       (option == "--raft" ? out.raft : out.speed) = true;
       continue;
     }
-    if (option == "--stacks") {
-      out.stacks = true;
+    if (option == "--stacks" || option == "--placement") {
+      out.load = option == "--stacks" ? es::sim::Load::kStack : es::sim::Load::kPlacement;
       continue;
     }
     if (option == "--hash" || option == "--no-shrink") {
@@ -147,7 +148,7 @@ volatile sig_atomic_t current_seed = 0;
 SimulationResult run_seed(uint64_t seed, const Arguments& arguments) {
   SimulationPlan plan;
   plan.seed = seed;
-  plan.has_only_stack = arguments.stacks;
+  plan.load = arguments.load;
   current_seed = static_cast<sig_atomic_t>(seed);
   plan.trace_lines = arguments.trace;
   SimulationResult result = es::sim::run_simulation(plan);

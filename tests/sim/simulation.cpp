@@ -9,6 +9,7 @@
 #include "tests/sim/convergence.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/image_workload.h"
+#include "tests/sim/placement_workload.h"
 #include "tests/sim/release_workload.h"
 #include "tests/sim/workload.h"
 
@@ -30,7 +31,9 @@ bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
 
 bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
-bool runs_releases(const SimulationPlan& plan) { return plan.has_only_stack || plan.seed % 8 == 7; }
+bool runs_releases(const SimulationPlan& plan) {
+  return plan.load == Load::kStack || (plan.load == Load::kMixed && plan.seed % 8 == 7);
+}
 bool runs_reboots(uint64_t seed) { return seed % 8 == 3 || seed % 16 == 9; }
 bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
@@ -78,6 +81,7 @@ class Simulation {
   Workload workload_;
   ImageWorkload images_{cluster_, plan_.seed ^ 0x1a6e};
   ReleaseWorkload releases_{cluster_, plan_.seed ^ 0x4e1e};
+  PlacementWorkload placement_{cluster_, plan_.seed ^ 0x91ac};
   Duration load_time_;
   Prng operator_prng_{plan_.seed ^ 0x0be7};  // draws the upgrades, backups and disasters
   std::optional<Backup> backup_;
@@ -121,8 +125,10 @@ WorkloadOptions Simulation::workload_options_of(uint64_t seed) {
 }
 
 void Simulation::form_cluster() {
-  const size_t managers = !plan_.has_only_stack && prng_.chance(1, 3) ? 5 : 3;
-  const size_t workers = plan_.has_only_stack ? 1 : 2 + prng_.below(4);
+  const size_t managers = plan_.load == Load::kMixed && prng_.chance(1, 3) ? 5 : 3;
+  const size_t workers = plan_.load == Load::kMixed   ? 2 + prng_.below(4)
+                         : plan_.load == Load::kStack ? 1
+                                                      : prng_.below(3);
   NodeDescription description;
   description.platform = {"arm64", "linux", "v8"};
   description.resources.cpu_nano = 4'000'000'000;
@@ -130,6 +136,8 @@ void Simulation::form_cluster() {
   description.resources.generic["gpu"] = 2;
   for (size_t i = 0; i < managers + workers; ++i) {
     const bool manager = i < managers;
+    if (plan_.load == Load::kPlacement)
+      description.resources.memory_bytes = placement_.draw_memory_bytes();
     cluster_.add((manager ? "m" : "w") + std::to_string(i), description,
                  manager ? NodeRole::kManager : NodeRole::kWorker);
     if (i == 0) cluster_.run(seconds(1));
@@ -140,7 +148,7 @@ void Simulation::form_cluster() {
 std::vector<Fault> Simulation::select_faults() {
   Prng prng(plan_.seed ^ 0xfa17);
   const uint64_t count =
-      is_quiet(plan_.seed) || plan_.has_only_stack ? 3 + prng.below(6) : 6 + prng.below(16);
+      is_quiet(plan_.seed) || plan_.load != Load::kMixed ? 3 + prng.below(6) : 6 + prng.below(16);
   const std::vector<Fault> all = draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
                                              !workload_options_of(plan_.seed).changes_roles);
   std::vector<Fault> kept;
@@ -156,7 +164,7 @@ std::vector<Fault> Simulation::select_faults() {
 void Simulation::run_faults() {
   faults_ = std::make_unique<FaultInjector>(cluster_, select_faults());
   faults_->begin();
-  if (load_time_.ns > 0 && !plan_.has_only_stack) workload_.start();
+  if (load_time_.ns > 0 && plan_.load == Load::kMixed) workload_.start();
   const Instant began = cluster_.world().schedule.now();
   while (cluster_.world().schedule.now() - began < kFaultPhaseDuration &&
          cluster_.violation().empty()) {
@@ -164,9 +172,10 @@ void Simulation::run_faults() {
     cluster_.readmit();
     if (cluster_.world().schedule.now() - began >= load_time_)
       workload_.stop();
-    else if (fetches_images(plan_.seed) && !plan_.has_only_stack)
+    else if (fetches_images(plan_.seed) && plan_.load == Load::kMixed)
       images_.step();
     if (runs_releases(plan_)) releases_.step();
+    if (plan_.load == Load::kPlacement) placement_.step();
     if (runs_upgrades(plan_.seed) && operator_prng_.chance(1, 8)) start_upgrade();
     if (runs_reboots(plan_.seed) && operator_prng_.chance(1, 16)) start_reboot();
     if (loses_managers(plan_.seed) && (!backup_ || operator_prng_.chance(1, 20))) {
@@ -379,12 +388,14 @@ SimulationResult Simulation::run() {
   form_cluster();
   cluster_.run(seconds(8));
   if (runs_releases(plan_)) releases_.start();
+  if (plan_.load == Load::kPlacement) placement_.start();
   run_faults();
   if (!cluster_.violation().empty()) return result(cluster_.violation());
   stop_background_faults();
   power_cycle_one();
   if (std::string violation = converge(); !violation.empty()) return result(violation);
-  if (plan_.has_only_stack) return result(releases_.finish(5));
+  if (plan_.load == Load::kStack) return result(releases_.finish(5));
+  if (plan_.load == Load::kPlacement) return result(placement_.finish());
   if (load_time_.ns == 0) return result();
   if (std::string violation = images_.finish(); !violation.empty()) return result(violation);
   if (std::string violation = check_history(); !violation.empty()) return result(violation);

@@ -12,14 +12,20 @@
 
 namespace es::sim {
 
+enum class Load : uint8_t {
+  kMixed,      // Clients change everything.
+  kStack,      // A small cluster has only the releases of a drawn stack.
+  kPlacement,  // Unequal boards have only a stack that hardly fits.
+};
+
 // Selects the parts of a seed's run to execute.
 struct SimulationPlan {
   uint64_t seed = 1;
   std::optional<std::vector<size_t>> faults;  // by number; nothing: all
   // How long clients act; nothing: until the faults end
   std::optional<Duration> load_time;
-  size_t trace_lines = 0;       // how many of the last trace lines to keep
-  bool has_only_stack = false;  // a small cluster has releases of a drawn stack as its only load
+  size_t trace_lines = 0;  // how many of the last trace lines to keep
+  Load load = Load::kMixed;
 };
 
 struct SimulationResult {

@@ -183,6 +183,7 @@ bool Workload::clean_up() {
     return false;
   }
   for (const auto& [id, service] : tables.rows<Service>()) {
+    if (service->spec.labels.contains(kStackLabel)) continue;  // Its own workload judges it.
     const Resources& wanted = service->spec.task->resources.reservations;
     if (wanted.memory_bytes <= kMaxKeptReservationBytes && wanted.generic.empty() &&
         !names_devices(*service->spec.task))

@@ -42,6 +42,7 @@ es_test(unit.linux_mirrors.stalled_disk ALONE NEEDS build.units
 es_test(scenario.cluster.slow FIRST ${simulation} ${programs}/scenario cluster ${slow_scenarios})
 es_test(sim.random.cluster ${simulation} ${dev} sim --random --seeds 100 --jobs 1)
 es_test(sim.random.stacks ${simulation} ${dev} sim --random --stacks --seeds 100 --jobs 1)
+es_test(sim.random.placement ${simulation} ${dev} sim --random --placement --seeds 40 --jobs 1)
 es_test(sim.random.raft ${simulation} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulation} ${programs}/simulate --nodes 300)
 es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
