@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|releases|status|store|system [COUNT]
+# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|placement|pull|releases|status|store|system [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -29,6 +29,8 @@
 #              Docker Swarm; names; cost of 200 services
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for
 #              ARM; builds its own programs, and ignores $EDGESWARM
+#   placement  share of COUNT drawn sites (default 100) at which a task stays pending although a solver finds a
+#              placement; runs the simulator of build/dev, or the program in $SCENARIO
 #   pull       time and disk writes of a pull, compared with `skopeo copy` and tar
 #   releases   bytes and inodes of the boards, and the size of a backup, after 300 releases
 #   status     time of `edgeswarm status` with COUNT real daemons, also while one of them hangs
@@ -40,10 +42,15 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
   memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
+  placement)
+    "$root/dev" setup python3-pulp coinor-cbc
+    [[ -n ${SCENARIO:-} ]] || "$root/dev" build scenario
+    SCENARIO=${SCENARIO:-$root/build/dev/tests/scenario} exec "$here/placement.py" "${@:2}"
+    ;;
   system) exec "$root/dev" qemu system ;;
   card | channel | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, placement, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
 [[ -n ${EDGESWARM:-} || -x $root/build/x86_64/edgeswarm ]] || "$root/dev" build x86_64 edgeswarm
