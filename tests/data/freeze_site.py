@@ -76,7 +76,8 @@ def form_cluster(lab):
     signing_key = site.laptop(lab, "bundle", "key", "signing")
     signed = site.laptop(lab, "bundle", "key-list", "--root-key", "root", "-k", "signing.pub", "--version", "1", "keys.list")
     root_key = signed.splitlines()[-1]
-    lab.write("edgeswarm.conf", f"{signing_key}{root_key}\nsite-name = shop-7\nbundle-url = {site.CHANNEL_URL}\nengine-label = room=office\n")
+    lab.write("edgeswarm.conf",
+              f"{signing_key}{root_key}\nsite-name = shop-7\nbundle-url = {site.CHANNEL_URL}\nengine-label = room=office\n")
     for name in ("m1", "w1"):
         # The test must see a reboot even if it runs on this machine, and today.
         board = lab.board(name, *flags)
