@@ -151,5 +151,6 @@ def remove_stack(cluster):
     cluster.first.edgeswarm("service rm", *map(service_of, cluster.boards))  # they use its network
     cluster.first.edgeswarm("stack rm", STACK)
     for board in cluster.boards:
-        wait_for(f"the end of the tasks on {board.label}", lambda: f"{STACK}_web" not in board.edgeswarm("ps", "--format", "{{.Names}}"))
+        wait_for(f"the end of the tasks on {board.label}",
+                 lambda: f"{STACK}-web" not in board.edgeswarm("ps", "--format", "{{.Names}}"))
     return "its tasks have ended"

@@ -16,7 +16,7 @@ refuse_if_in_use() {
   has_daemon || return 0
   node_id=$(edgeswarm info --format '{{.Swarm.NodeID}}')
   [ ! -s node-id ] || [ "$node_id" = "$(cat node-id)" ] || die "this board is in another cluster now, $advice"
-  if edgeswarm ps --format '{{.Names}}' | grep -qv '^acceptance_'; then die "this board runs other containers, $advice"; fi
+  if edgeswarm ps --format '{{.Names}}' | grep -qv '^acceptance[_-]'; then die "this board runs other containers, $advice"; fi
 }
 
 # Tasks release their volumes and images a moment after the node has left.
