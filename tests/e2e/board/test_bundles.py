@@ -12,6 +12,7 @@ from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 STACK = """
+x-edgeswarm: {defaults: swarm}
 services:
   web:
     image: app:${VERSION}

@@ -2,6 +2,7 @@
 import json
 import socket
 import struct
+import subprocess
 import time
 
 import pytest
@@ -34,7 +35,10 @@ def clocks(board):
 
 def wait_sources(board, expected):
     def has_them():
-        assert board.chrony.sources() == expected
+        try:
+            assert board.chrony.sources() == expected
+        except subprocess.CalledProcessError:
+            return False  # chronyc asks for one source after the other, while the daemon may remove one.
         return True
     wait_for(f"the sources of {board.name}", has_them, 90, 0.5)
 

@@ -7,7 +7,7 @@ from lib.waiting import wait_for
 
 def test_status_warns_of_a_worker(lab):
     """The daemon starts, `status` shows no value, and a correction needs no restart."""
-    settings = lab.write("wrong.conf", "a-long-setting-of-a-later-version = hush\nlog-level = hush\ngroup = hush\n")
+    settings = lab.write("wrong.conf", "a-long-setting-of-a-later-version = hush\nlog-level = hush\nsocket-group = hush\n")
     manager = lab.form(("m1",), ("w1",), flags=("--config", settings), with_image=False)
     cause = wait_problem(manager, "settings-invalid", "w1")["Cause"]
     assert "a-later-version" in cause and "line 2: wrong value for log-level" in cause and "/etc/group" in cause and "hush" not in cause

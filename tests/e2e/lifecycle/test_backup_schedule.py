@@ -155,7 +155,7 @@ def test_copy_off_the_site(lab, monkeypatch):
     remote.mkdir()
     manager.es("secret", "create", "rclone.conf", "-", input="[offsite]\ntype = alias\nremote = /remote\n")
     binds = [f"{RCLONE}:/bin/rclone:ro", *(f"{os.path.realpath(path)}:{path}:ro" for path in libraries_of([RCLONE])), f"{remote}:/remote"]
-    program = lab.write("program.yaml", f"jobs: {{copy: {{image: busybox, volumes: {binds}}}}}")
+    program = lab.write("program.yaml", f"services: {{copy: {{image: busybox, volumes: {binds}}}}}")
     monkeypatch.setenv("BACKUP_NODE", "w1")
     monkeypatch.setenv("BACKUP_DIR", lab.disk.mount_point)
     manager.es("stack", "deploy", "-c", f"{ROOT}/config/examples/offsite/compose.yaml", "-c", program, "offsite")

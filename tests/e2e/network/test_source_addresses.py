@@ -42,7 +42,8 @@ def service(node, address=None, replicas=1, **keys):
 
 
 def deploy(lab, succeeds=True, flags=(), **services):
-    document = {"services": services, "networks": {"fixed": {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}}}
+    document = {"x-edgeswarm": {"spread": True}, "services": services,
+                "networks": {"fixed": {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}}}
     path = lab.write("compose.yaml", json.dumps(document))
     done = lab["m1"].call("stack", "deploy", "--prune", *flags, "-c", path, "app", timeout=120)
     assert (done.returncode == 0) == succeeds, done.stdout + done.stderr

@@ -103,7 +103,7 @@ def test_runs_of_a_job(lab):
     for _ in range(7):
         board.es("service", "run", "nightly")
     last = max(board.tasks("nightly"), key=lambda task: task["JobIteration"]["Index"])
-    assert names(board) == [last["ID"] + "-0"]
+    assert [name for name in names(board) if name != "named"] == [last["ID"] + "-0"]
     wait_for("five volumes", lambda: len(names(board, "--filter", "label=com.docker.volume.anonymous") or ()) == 5)
     board.es("service", "rm", "nightly")
     wait_for("no volume", lambda: names(board, "--filter", "label=com.docker.volume.anonymous") == [])
