@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
 
 #include "core/base/text.h"
 #include "core/scheduler/moves.h"
@@ -167,6 +168,12 @@ struct RoomMaker::Step {
   Instant wake = kNever;
 };
 
+void RoomMaker::on_event(const state::Event& event) {
+  has_changed_ = true;
+  const auto* task = std::get_if<state::Altered<Task>>(&event);
+  if (task != nullptr && task->after && lacks_room(*task->after)) may_lack_room_ = true;
+}
+
 void RoomMaker::restore(const Step& step) {
   for (const auto& [id, task] : step.draft.base().rows<Task>()) {
     const Ref<Task> old = step.draft.task(task->replaces);
@@ -277,7 +284,10 @@ void RoomMaker::search(Step& step) {
   }
   const size_t waiting_count = tasks_without_room(step.draft).size();
   if (searched_count_ >= waiting_count) searched_count_ = 0;
-  if (waiting_count == 0) return;
+  if (waiting_count == 0) {
+    may_lack_room_ = false;
+    return;
+  }
   if (searched_count_ == 0) has_changed_ = false;
   next_search_at_ = step.now + kRoomSearchInterval;
   plan_ = next_room_plan(step.draft, step.liveness, searched_count_, kMaxTasksPerSearch);
@@ -328,8 +338,7 @@ Instant RoomMaker::run(Draft& draft, const state::Liveness& liveness, Instant no
   }
   if (!may_begin || is_moving(step)) return step.wake;
   if (plan_ && (plan_->plan.moves.empty() || !still_works(draft, liveness, *plan_))) plan_.reset();
-  if (!is_busy() && (has_changed_ || searched_count_ > 0) && !draft.base().waiting_tasks().empty())
-    search(step);
+  if (!is_busy() && may_lack_room_ && (has_changed_ || searched_count_ > 0)) search(step);
   if (plan_) advance(step);
   if (!is_busy()) moves_.waiting.reset();
   return step.wake;

@@ -47,7 +47,7 @@ std::optional<TaskRoomPlan> next_room_plan(const state::Draft& draft,
 class RoomMaker {
  public:
   // Call this when the tables have changed.
-  void on_event(const state::Event&) { has_changed_ = true; }
+  void on_event(const state::Event& event);
 
   // Call this on the draft between the control loop and the scheduler. Without `may_begin`, it begins
   // no move. Returns when the next run is due if nothing changes before, or kNever.
@@ -79,6 +79,7 @@ class RoomMaker {
   TaskId last_moved_;  // the old task of the last move
   RoomMoves moves_;
   bool is_started_ = false;
+  bool may_lack_room_ = true;  // a task has lacked room since the last search that found none
   bool has_changed_ = true;    // since the last search began with the first task
   size_t searched_count_ = 0;  // the tasks that have no plan, while others are still to be tried
   uint64_t seen_liveness_changes_ = 0;
