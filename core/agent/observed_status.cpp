@@ -31,6 +31,7 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
                  bool was_stopped, bool is_restart) {
   local.status.container.exit_code = exit.exit_code;
   local.status.container.oom_killed = exit.oom_killed;
+  local.status.container.is_data_unchanged = exit.is_data_unchanged;
   local.status.container.pid = 0;
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
   if (is_restart && wants_to_run(local.task)) {

@@ -21,6 +21,7 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
   for (TaskRecord& record : records) {
     LocalTask& local = tasks_.assigned[record.task.id];
     local.task = std::move(record.task);
+    local.task.checks_data = false;  // The record may be older than its first container.
     controller_.specs().share(local.task);
     note_needs(local);
     if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;

@@ -162,6 +162,9 @@ void TaskController::start(WallTime wall, LocalTask& local) {
     return;
   }
   local.container = ContainerPhase::kStarting;
+  // The check would say nothing about an earlier container of the task.
+  config->checks_data = local.task.checks_data && !is_interrupted(local.status) &&
+                        local.status.restarts.local_count == 0;
   if (!is_interrupted(local.status)) {  // otherwise, it would count as serving from now on
     local.status.container.health =
         config->health_check ? HealthState::kStarting : HealthState::kHealthy;

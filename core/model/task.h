@@ -78,6 +78,8 @@ struct ContainerStatus {
   Storage storage = Storage::kUnknown;
   bool has_kept_volumes = false;  // its slot has anonymous volumes on this node
   bool has_health_check = false;  // from its service or its image
+  // The container has ended, and has changed no file of its data. Only with Task::checks_data.
+  bool is_data_unchanged = false;
 
   static constexpr auto kFields = field_list(
       field(1, "ContainerID", &ContainerStatus::container_id),
@@ -85,7 +87,8 @@ struct ContainerStatus {
       field(4, "OOMKilled", &ContainerStatus::oom_killed),
       field(5, "Health", &ContainerStatus::health), field(6, "Storage", &ContainerStatus::storage),
       field(7, "KeptVolumes", &ContainerStatus::has_kept_volumes),
-      field(8, "HealthCheck", &ContainerStatus::has_health_check));
+      field(8, "HealthCheck", &ContainerStatus::has_health_check),
+      field(9, "DataUnchanged", &ContainerStatus::is_data_unchanged));
   bool operator==(const ContainerStatus&) const = default;
 };
 
@@ -165,6 +168,11 @@ inline bool is_interrupted(const TaskStatus& status) {
          status.container.health == HealthState::kStarting;
 }
 
+// The task has run before, but its present container has no verdict of its health check yet.
+inline bool is_starting_again(const TaskStatus& status) {
+  return status.state == TaskState::kRunning && status.container.health == HealthState::kStarting;
+}
+
 // A container with a health check already runs while its task is starting.
 inline bool container_runs(const TaskStatus& status) {
   return (status.state == TaskState::kRunning && !is_interrupted(status)) ||
@@ -226,6 +234,8 @@ struct Task {
   // The task was shut down because its service was stopped, or had ended before a deploy or `stack
   // start`. It gets a successor when the service may run, whatever its restart policy says.
   bool is_suspended = false;
+  // When its first container ends, its node finds out whether that has changed a file of its data.
+  bool checks_data = false;
   // The missing sources of bind mounts that its node creates, with commas; only for messages.
   Shared<std::string> created_paths = {};
 
@@ -246,7 +256,8 @@ struct Task {
       field(16, "HostPorts", &Task::host_ports), field(17, "Connectivity", &Task::connectivity),
       field(18, "HomeNodeID", &Task::home_node), field(19, "Replaces", &Task::replaces),
       field(25, "SpecHasRun", &Task::has_spec_run), field(26, "WaitsFor", &Task::waits_for),
-      field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths));
+      field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths),
+      field(29, "ChecksData", &Task::checks_data));
   bool operator==(const Task&) const = default;
 };
 

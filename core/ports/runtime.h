@@ -25,6 +25,9 @@
 
 namespace es::ports {
 
+// Bounds the search for changed files. The task's successor waits for it.
+constexpr Duration kDataCheckTimeout = seconds(10);
+
 enum class NetworkMode : uint8_t {
   kNone,   // only the loopback interface
   kHost,   // the node's interfaces
@@ -91,6 +94,7 @@ struct ContainerConfig {
   // Sources of bind mounts that are created only if they were directories on a tmpfs or in /tmp.
   std::vector<std::string> recreated_host_paths = {};
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
+  bool checks_data = false;                 // see ContainerExited::is_data_unchanged
 };
 
 struct ContainerStarted {
@@ -110,6 +114,10 @@ struct ContainerExited {
   // The task has never run out of memory at its own limit. Always false with cgroup v1, which does
   // not tell.
   bool stayed_within_limit = false;
+  // It has created, written, renamed and deleted no file in its writable volumes and host paths. False
+  // without ContainerConfig::checks_data, and in any doubt. The check delays this event by at most
+  // kDataCheckTimeout.
+  bool is_data_unchanged = false;
 };
 using ContainerEvent = std::variant<ContainerStarted, ContainerStartFailed, ContainerExited>;
 

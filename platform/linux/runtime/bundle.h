@@ -20,7 +20,7 @@ namespace es::runtime {
 struct BundleContext {
   const RuntimeOptions& options;
   const cgroup::Tree& cgroups;
-  const OciRuntime& oci_runtime;
+  OciRuntime oci_runtime;
   BundleInfo host_info;  // without the members that depend on the task
   uint64_t bounding_capabilities = 0;
   SeccompCache seccomp_cache;

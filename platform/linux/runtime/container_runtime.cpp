@@ -55,6 +55,14 @@ std::string servers_asked_from_inside(const TaskDirectory& directory) {
   return {};
 }
 
+std::vector<std::string> data_paths_of(const Bundle& bundle) {
+  std::vector<std::string> paths;
+  for (const BindSource& source : bundle.bind_sources) {
+    if (source.may_hold_state) paths.push_back(source.path);
+  }
+  return paths;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loop,
@@ -75,17 +83,16 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   options.log.info("using OCI runtime",
                    {{"path", oci_runtime.path}, {"cgroups", describe(cgroups.host())}});
   return std::unique_ptr<ContainerRuntime>(new ContainerRuntime(
-      loop, std::move(options), std::move(cgroups), std::move(oci_runtime), std::move(shim)));
+      loop, std::move(options), std::move(cgroups), oci_runtime, std::move(shim)));
 }
 
 ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
-                                   OciRuntime oci_runtime, ShimProgram shim)
+                                   const OciRuntime& oci_runtime, ShimProgram shim)
     : loop_(loop),
       options_(std::move(options)),
       cgroups_(std::move(cgroups)),
-      oci_runtime_(std::move(oci_runtime)),
       shim_(std::move(shim)),
-      context_(make_bundle_context(options_, cgroups_, oci_runtime_)),
+      context_(make_bundle_context(options_, cgroups_, oci_runtime)),
       network_(
           loop, networks_directory(options_),
           [this](TaskId task) { return servers_asked_from_inside(TaskDirectory(options_, task)); },
@@ -111,6 +118,7 @@ std::vector<std::string> ContainerRuntime::warnings() const {
 void ContainerRuntime::start(ports::ContainerConfig config) {
   // At once, so that a later daemon does not take the exit of an earlier container for this one's.
   if (!containers_.contains(config.task)) TaskDirectory(options_, config.task).reset();
+  data_checker_.forget(config.task);
   map_api_sources(options_, config);  // before volumes become bind mounts, too
   for (const Mount& mount : config.mounts) {
     if (mount.is_volume()) freezer_.volume_opened(mount.source);
@@ -191,6 +199,7 @@ Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& c
   passed.push_back(network_.name_server().datagram_socket(config.task));
   ES_TRY(os::FileHandle api_socket, create_api_socket(options_, config, opened.passed.front()));
   passed.push_back(api_socket.get());
+  if (config.checks_data) data_checker_.begin(config.task, data_paths_of(bundle));
   const auto pid =
       spawn_child(shim_.path(), shim_command(context_, directory, config, bundle), passed);
   opened.passed.clear();
@@ -242,6 +251,12 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   }
   const bool removal = last && removing_.erase(task) > 0;
   if (last && !removal) clean_up_exited(task);
+  if (const auto* exited = std::get_if<ports::ContainerExited>(&event); exited && !removal) {
+    return data_checker_.check(task, [this, task, exit = *exited](bool is_unchanged) mutable {
+      exit.is_data_unchanged = is_unchanged;
+      listener_(task, exit);
+    });
+  }
   listener_(task, std::move(event));
   if (removal) remove(task);
 }
@@ -289,6 +304,7 @@ void ContainerRuntime::remove(TaskId task) {
     cgroups_.kill(directory.name());
     return;
   }
+  data_checker_.forget(task);
   fence_.release(task);
   directory.remove();
   volumes_.release(task);

@@ -18,6 +18,7 @@
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/cgroup_remover.h"
+#include "platform/linux/runtime/data_checker.h"
 #include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/freezer.h"
 #include "platform/linux/runtime/health_prober.h"
@@ -73,7 +74,7 @@ class ContainerRuntime final : public ports::Runtime {
   volumes::Freezer& freezer() { return freezer_; }
 
   // The program that creates the containers: "crun" or "runc".
-  std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }
+  std::string_view oci_runtime_name() const { return name_of(context_.oci_runtime.kind); }
   // What this host cannot do for containers, one sentence each.
   std::vector<std::string> warnings() const;
   // Where LogReader finds the output of a task, from the task's start to its removal. It may be
@@ -102,7 +103,7 @@ class ContainerRuntime final : public ports::Runtime {
 
  private:
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
-                   OciRuntime oci_runtime, ShimProgram shim);
+                   const OciRuntime& oci_runtime, ShimProgram shim);
 
   Result<RunningContainer*> running(TaskId task) const;
   Freezer::Ports freezer_ports();
@@ -123,12 +124,12 @@ class ContainerRuntime final : public ports::Runtime {
   loop::Loop& loop_;
   RuntimeOptions options_;
   cgroup::Tree cgroups_;
-  OciRuntime oci_runtime_;
   ShimProgram shim_;
   BundleContext context_;
   dataplane::TaskNetwork network_;
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
+  DataChecker data_checker_{loop_, volumes_.post()};
   Freezer freezer_{freezer_ports()};
   LeaseFence fence_{options_, cgroups_, shim_.path(), volumes_};
   Listener listener_;
