@@ -172,15 +172,14 @@ ServiceChange change_of(const StackRelease& release, size_t index, const Service
   return is_update_paused(*service) ? kPaused : kNone;
 }
 
-bool has_last_run_failed(const Draft& draft, const std::string& step) {
+bool is_last_run_incomplete(const Draft& draft, const std::string& step) {
   const Ref<Service> service = draft.service_by_name(step);
   if (!service || service->is_skipped) return false;
   Ref<Task> last;
   for (const Ref<Task>& task : draft.tasks_of_service(service->id)) {
     if (!last || creation_index(*task) > creation_index(*last)) last = task;
   }
-  if (!last) return false;
-  return last->status.state == TaskState::kFailed || last->status.state == TaskState::kRejected;
+  return last && last->status.state != TaskState::kComplete;
 }
 
 void plan_services(const Draft& draft, const StackRelease* proven, WallTime wall,
@@ -207,10 +206,11 @@ void plan_services(const Draft& draft, const StackRelease* proven, WallTime wall
       ServiceChange& of_step = release.plans[step].change;
       if (of_step == ServiceChange::kStep && plan.has_new_version())
         of_step = ServiceChange::kAwaitedStep;
-      // A rollback runs no step, so it must skip one that has failed, or this service waits for ever.
+      // A rollback runs no step. So it must skip one that has failed or may still fail, or this service
+      // waits for ever.
       const bool is_idle_step = release.plans[step].is_step && of_step == ServiceChange::kNone;
       const bool goes_back = release.restored_number != 0 && plan.change != ServiceChange::kNone;
-      if (goes_back && is_idle_step && has_last_run_failed(draft, release.services[step].name))
+      if (goes_back && is_idle_step && is_last_run_incomplete(draft, release.services[step].name))
         of_step = ServiceChange::kKnownVersion;
       if (plan.change == ServiceChange::kNone && stops_for_step(release, i, step))
         plan.change = ServiceChange::kStopsForStep;
