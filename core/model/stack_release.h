@@ -147,6 +147,22 @@ struct ReleaseTrial {
   bool operator==(const ReleaseTrial&) const = default;
 };
 
+// The old versions to which a failed release has gone back may no longer work, as after a migration.
+// So they are on trial, too, and a crash loop of one leads forward again (docs/decisions/0104).
+struct RollbackTrial {
+  // The service whose crash loop has failed the request of this release. It may be of another stack.
+  std::string crashed = {};
+  // The services that have gone back only because they had changed no file of their data.
+  std::vector<std::string> with_unchanged_data = {};
+
+  bool empty() const { return crashed.empty() && with_unchanged_data.empty(); }
+
+  static constexpr auto kFields =
+      field_list(field(1, "Crashed", &RollbackTrial::crashed),
+                 field(2, "WithUnchangedData", &RollbackTrial::with_unchanged_data));
+  bool operator==(const RollbackTrial&) const = default;
+};
+
 struct ReleaseBundle {
   std::string series;
   uint64_t sequence = 0;
@@ -215,6 +231,15 @@ struct StackRelease {
   bool is_downgrade = false;
   ReleaseTrial trial;
   std::vector<OfferedBuild> offered_builds;  // One for each name, sorted by it.
+  RollbackTrial rollback_trial;              // It is empty again when that trial has ended.
+  // Only if the leader has made this release to return to the failed release `restored_number`: how
+  // the old version has crashed.
+  std::string forward_cause;
+
+  bool goes_forward() const { return !forward_cause.empty(); }
+  bool is_rollback_on_trial() const {
+    return phase == ReleasePhase::kFailed && !rollback_trial.empty();
+  }
 
   // A bundle removes a stack by a release without services (docs/decisions/0097).
   bool is_removal() const { return services.empty(); }
@@ -233,7 +258,9 @@ struct StackRelease {
       field(17, "Completed", &StackRelease::completed),
       field(18, "FirstNumber", &StackRelease::first_number),
       field(19, "Downgrade", &StackRelease::is_downgrade), field(20, "Trial", &StackRelease::trial),
-      field(21, "OfferedBuilds", &StackRelease::offered_builds));
+      field(21, "OfferedBuilds", &StackRelease::offered_builds),
+      field(22, "RollbackTrial", &StackRelease::rollback_trial),
+      field(23, "ForwardCause", &StackRelease::forward_cause));
   bool operator==(const StackRelease&) const = default;
 };
 

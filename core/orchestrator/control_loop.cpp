@@ -44,8 +44,7 @@ struct ControlLoop::Impl {
   std::set<std::string> names_of_removed;  // a new service with such a name may wait for its tasks
   bool started = false;
   bool needs_resync = true;
-  bool has_freed_room =
-      false;  // so a waiting successor may now fit in the place of its predecessor
+  bool has_freed_room = false;  // A waiting successor may now fit in the place of its predecessor.
   bool above_high_water = false;
   uint64_t seen_liveness_changes = 0;
 
@@ -124,7 +123,7 @@ struct ControlLoop::Impl {
       bind_volumes_in_use(round.draft, *service);
       enforce_on_service(round, restarts, id);
       reconcile_devices(round, restarts, id);
-      reconcile_mode(round, *service);
+      if (!releases.data().stopped().contains(id)) reconcile_mode(round, *service);
     }
     if (service && names_devices(*service->spec.task))
       device_users.insert(id);
@@ -140,6 +139,7 @@ struct ControlLoop::Impl {
       global_services.insert(id);
     else
       global_services.erase(id);
+    releases.data().mark_new_tasks(round.draft, id);
     reap(round, id, above_high_water);
     restarts.prune(round, id);
     updates.prune(round, id);
@@ -215,6 +215,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   const std::set<NodeId> nodes = impl.nodes.take(now);
   for (const NodeId id : nodes) impl.reconcile_node(round, id);
   if (!nodes.empty()) impl.volumes.mark_dirty();
+  for (const ServiceId id : impl.releases.data().stopped()) impl.services.add(id);
   if (impl.releases.run(round))
     draft.each_change([&](const auto& altered) { impl.track(altered); });
   // Before the services: the tasks of a drained node stay while their volumes are copied.

@@ -75,11 +75,14 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
     Slot slot = it == slots.end() ? Slot{{id, 0, node->id}, {}} : std::move(it->second);
     if (it != slots.end()) slots.erase(it);
     if (std::ranges::any_of(slot.tasks, &Task::may_resume)) continue;  // until the node reports
-    if (!slot.tasks.empty()) slot.tasks = restarts.updatable_tasks(round, *service, slot);
+    const Ref<Task> last = slot.tasks.empty() ? nullptr : slot.tasks.back();
+    if (last) slot.tasks = restarts.updatable_tasks(round, *service, slot);
     if (slot.tasks.empty()) {
       if (unreported_device(node->devices, devices)) continue;  // until the node has looked
       // Ready, not running: on a node that has come back, the previous task may still be stopping.
-      round.draft.put(new_task(round, *service, slot.key, TaskState::kReady));
+      Task task = new_task(round, *service, slot.key, TaskState::kReady);
+      if (last) keep_untouched_version(*service, *last, task);
+      round.draft.put(std::move(task));
     } else {
       occupied.push_back(std::move(slot));
     }

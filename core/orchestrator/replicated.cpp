@@ -140,13 +140,18 @@ bool awaits_first_handover(const Round& round, const Service& service,
 
 // Returns the numbers that are in use afterwards.
 std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
-                                   const std::vector<Slot>& taken, uint64_t wanted) {
+                                   const std::vector<Slot>& taken, const std::vector<Slot>& free,
+                                   uint64_t wanted) {
   std::set<uint64_t> numbers;
   for (const Slot& slot : taken) numbers.insert(slot.key.number);
   for (uint64_t number = 1; numbers.size() < wanted; ++number) {
     if (!numbers.insert(number).second) continue;
     // Ready, not running: an earlier task of this slot may still be stopping.
-    round.draft.put(new_task(round, service, {service.id, number, NodeId()}, TaskState::kReady));
+    const SlotKey key{service.id, number, NodeId()};
+    Task task = new_task(round, service, key, TaskState::kReady);
+    if (const auto slot = std::ranges::find(free, key, &Slot::key); slot != free.end())
+      keep_untouched_version(service, *slot->tasks.back(), task);
+    round.draft.put(std::move(task));
   }
   return numbers;
 }
@@ -182,7 +187,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
   }
   updates.advance(round, *service, without_moves(round, occupied));
   if (occupied.size() < wanted && awaits_first_handover(round, *service, occupied)) return;
-  const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, wanted);
+  const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, free, wanted);
   // The history of a slot is removed with the slot.
   for (const Slot& slot : free) {
     if (!in_use.contains(slot.key.number)) vacate_slot(round, slot, wanted);

@@ -192,6 +192,7 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
+  keep_untouched_version(service, task, successor);
   const bool is_requested = is_restart_requested(round, task);
   const bool is_move = is_requested || is_being_moved(round, service, task);
   const bool is_same_spec = task.spec_version == successor.spec_version;

@@ -7,6 +7,7 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
+#include "core/orchestrator/releases/history.h"
 #include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 
@@ -216,6 +217,7 @@ UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, cons
       progress.monitored[slot.key] = {last.id, runs ? std::optional(round.now) : std::nullopt};
     if (is_old || is_new) ++progress.slot_count;
   }
+  progress.has_begun = !progress.monitored.empty();
   progress.idle.insert(progress.idle.end(), to_wait_for.begin(), to_wait_for.end());
   return progress;
 }
@@ -289,6 +291,57 @@ void UpdateSupervisor::advance(Round& round, const Service& service,
   }
 }
 
+// In a release, the first new task is a canary. Until it has outlasted its monitor period, no second
+// task that serves is replaced, so a bad build cannot take the majority of a cluster such as etcd.
+bool UpdateSupervisor::awaits_canary(Round& round, const Service& service, Progress& progress,
+                                     const std::vector<Slot>& slots) {
+  const UpdateConfig& config = config_of(service);
+  if (!service.rollout || !awaits_verdict(service.rollout->stage) || config.parallelism == 0 ||
+      !progress.has_begun || progress.has_canary_passed ||
+      has_spec_from_rollback(round.draft, service))
+    return false;
+  const Duration period = config.monitor.value_or(kDefaultMonitorPeriod);
+  const auto known_times = std::exchange(progress.serving_since, {});
+  for (const Ref<Task>& task : round.draft.tasks_of_service(service.id)) {
+    if (!find_slot(slots, slot_of(service, *task)) || is_dirty_now(round, service, *task)) continue;
+    if (has_done_its_work(*task)) progress.has_canary_passed = true;
+    // These say nothing more about the version, so the next slot becomes the canary.
+    const bool is_lost = is_unschedulable(round, task->id) ||
+                         (!task->node_id.empty() && is_node_lost(round, task->node_id));
+    const bool is_tolerated = config.max_failure_ratio_millionths > 0 &&
+                              (has_failed(service, *task) || is_unhealthy(task->status) ||
+                               task->status.restarts.failure_streak > 0);
+    if (was_stopped(service, *task) || is_lost || is_tolerated) continue;
+    Instant& since = progress.serving_since[task->id] =
+        known_times.contains(task->id) ? known_times.at(task->id) : kNever;
+    if (has_lasted(round, counts_as_serving(service, *task), since, period))
+      progress.has_canary_passed = true;
+  }
+  return !progress.has_canary_passed && !progress.serving_since.empty();
+}
+
+// Returns the queue whose first slot has its turn; null if none has.
+std::deque<SlotKey>* UpdateSupervisor::next_queue(Round& round, const Service& service,
+                                                  Progress& progress,
+                                                  const std::vector<Slot>& slots) {
+  std::deque<SlotKey>& queue = progress.queue;
+  if (queue.empty()) return progress.idle.empty() ? nullptr : &progress.idle;
+  if (!awaits_canary(round, service, progress, slots)) return &queue;
+  const auto is_serving_old = [&](const Ref<Task>& task) {
+    return is_serving(task->status) && is_dirty_now(round, service, *task);
+  };
+  const auto is_untouched = [&](const SlotKey& key) {
+    const Slot* const slot = find_slot(slots, key);
+    return slot != nullptr && std::ranges::all_of(slot->tasks, is_serving_old);
+  };
+  if (const auto free = std::ranges::find_if_not(queue, is_untouched); free != queue.end()) {
+    std::rotate(queue.begin(), free, std::next(free));
+    return &queue;
+  }
+  // The canary may need the other members. Once it serves, they must not take the last worker.
+  return progress.idle.empty() || progress.active.empty() ? nullptr : &progress.idle;
+}
+
 void UpdateSupervisor::run_workers(Round& round, const Service& service, Progress& progress,
                                    const std::vector<Slot>& slots, bool paused) {
   const UpdateConfig& config = config_of(service);
@@ -303,13 +356,14 @@ void UpdateSupervisor::run_workers(Round& round, const Service& service, Progres
           is_done(round, service, find_slot(slots, it->first), it->second, spec_works);
       it = done ? progress.active.erase(it) : std::next(it);
     }
-    std::deque<SlotKey>& from = progress.queue.empty() ? progress.idle : progress.queue;
-    if (paused || from.empty() || progress.active.size() >= workers) return;
-    const SlotKey next = from.front();
-    from.pop_front();
+    std::deque<SlotKey>* const from =
+        paused ? nullptr : next_queue(round, service, progress, slots);
+    if (from == nullptr || progress.active.size() >= workers) return;
+    const SlotKey next = from->front();
+    from->pop_front();
     const Slot* slot = find_slot(slots, next);
     if (!slot) continue;
-    if (&from == &progress.queue && !has_running_task(*slot) && !awaits_health_check(*slot)) {
+    if (from == &progress.queue && !has_running_task(*slot) && !awaits_health_check(*slot)) {
       progress.idle.push_back(next);  // its node died in the meantime
       continue;
     }
@@ -356,6 +410,7 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
                            !awaits_stateful_original(round, service, slot.key) &&
                            !holds_needed_device(round.draft, service, slot);
   Worker& worker = progress.active[slot.key];
+  progress.has_begun = true;
   // Use a task that is already up to date, if there is one (from an earlier leader or a restart).
   // Prefer one that runs to one that waits.
   Ref<Task> taken_over;

@@ -68,6 +68,9 @@ class UpdateSupervisor {
     bool is_paused = false;
     bool is_of_release = false;  // which monitors the new tasks itself
     std::optional<Instant> monitor_until;
+    bool has_begun = false;                        // A slot has a task of this update.
+    std::map<TaskId, Instant> serving_since = {};  // Of the new tasks, until the canary has passed.
+    bool has_canary_passed = false;
   };
 
   static const UpdateConfig& config_of(const Service& service);
@@ -75,6 +78,10 @@ class UpdateSupervisor {
                              const std::vector<Slot>& slots);
   static void refresh_monitored(const Round& round, const Service& service, Progress& progress);
   static void mark_updating(Round& round, const Service& service);
+  static bool awaits_canary(Round& round, const Service& service, Progress& progress,
+                            const std::vector<Slot>& slots);
+  static std::deque<SlotKey>* next_queue(Round& round, const Service& service, Progress& progress,
+                                         const std::vector<Slot>& slots);
   void run_workers(Round& round, const Service& service, Progress& progress,
                    const std::vector<Slot>& slots, bool paused);
   void begin_slot(Round& round, const Service& service, Progress& progress, const Slot& slot);

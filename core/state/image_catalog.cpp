@@ -150,7 +150,9 @@ ImageRetention image_needs(const Tables& tables) {
       add(*pruned.spec.task, needs.needed);
     for (const ReleaseRef& one :
          {previous_good_release(releases), last_good_release(releases),
-          is_under_way(releases.back()->phase) ? releases.back() : nullptr}) {
+          is_under_way(releases.back()->phase) || releases.back()->is_rollback_on_trial()
+              ? releases.back()
+              : nullptr}) {
       for (size_t i = 0; one && i < one->services.size(); ++i)
         add(*one->services[i].task, needs.needed);
     }

@@ -222,6 +222,7 @@ Status ClusterScenario::expect_release(Line& line) {
       ES_CHECK(compare("reason." + name, reason,
                        std::string(to_string(release.plans.begin()[index].change))));
     }
+    ES_CHECK(expect_sentence(line, "forward", release.forward_cause));
     ES_CHECK(expect_number(line, "restores", release.restored_number));
     ES_CHECK(expect_name(line, "kept", list_text(release.kept)));
     ES_CHECK(

@@ -254,6 +254,8 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
 
 Status take_outcome(Line& line, sim::Behaviour& behaviour) {
   ES_CHECK(take(line, "exits", behaviour.exits_with, as_count));
+  ES_TRY(const auto writes, line.option("writes"));
+  ES_TRY(behaviour.writes, parse_switch(writes.value_or("yes"), "yes", "no"));
   ES_TRY(const auto healthy, line.option("healthy"));
   std::vector<std::string> delays = line.options("after");
   if (delays.size() > (healthy && behaviour.exits_with ? 2u : 1u))

@@ -9,7 +9,6 @@ namespace es::sim {
 namespace {
 
 constexpr size_t kMaxDrawnServices = 6;
-constexpr const char* kBadSetting = "BEHAVES_AS=misconfigured";
 
 }  // namespace
 
@@ -156,6 +155,7 @@ StackRelease DrawnStack::edit(bool has_fault) {
   behaviour.exits_with = 1;
   // A crash after the monitor period is a matter for the trial.
   behaviour.exits_after = entry.is_step() || prng_.chance(1, 2) ? milliseconds(300) : seconds(8);
+  behaviour.writes = prng_.chance(1, 2);
   if (prng_.chance(1, 5)) behaviour.rejects = "no such image";
   StackRelease release = file();
   upgrade(entry);

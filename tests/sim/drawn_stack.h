@@ -14,6 +14,8 @@ constexpr const char* kDrawnStackName = "shop";
 // its program. Versions only grow, so the file never asks for an older one.
 constexpr std::string_view kImageVariable = "IMAGE=";
 
+constexpr const char* kBadSetting = "BEHAVES_AS=misconfigured";
+
 class DrawnStack {
  public:
   // `script` gets the behaviour of each image, and must outlive this object.

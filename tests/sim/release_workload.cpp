@@ -59,6 +59,10 @@ void ReleaseWorkload::on_start(const ScriptedRuntime& board, const ports::Contai
                     std::string(program),
                     parse_count(version).value_or(0),
                     {}};
+  // With a bad setting, a program follows another script.
+  const auto& scripts = board.script().by_image;
+  started.has_written = scripts.at(image->substr(kImageVariable.size())).writes ||
+                        std::ranges::count(config.env, kBadSetting) > 0;
   for (const Mount& mount : config.mounts) {
     if (mount.is_volume()) started.volume = mount.source;
   }
@@ -69,7 +73,7 @@ void ReleaseWorkload::on_start(const ScriptedRuntime& board, const ports::Contai
       continue;
     if (board.runs(other.task))
       violation_ = started.slot + " opens " + started.volume + " beside " + other.slot;
-    if (other.version > std::max(started.version, rolled_back_until_))
+    if (other.has_written && other.version > std::max(started.version, rolled_back_until_))
       violation_ = started.slot + " opens " + started.volume + " with " + *image +
                    " after version " + std::to_string(other.version);
   }
@@ -128,6 +132,7 @@ std::string ReleaseWorkload::check_verdicts() {
       return "the good release " + std::to_string(release->number) + " has failed";
   }
   const StackRelease& release = *newest();
+  if (release.goes_forward()) return {};
   for (size_t i = 0; i < release.plans.size() && release.phase == ReleasePhase::kSucceeded; ++i) {
     const ServicePlan& plan = release.plans[i];
     if (!plan.has_new_version() || plan.was_crashing || !stack_.is_faulty(release.services[i]))

@@ -34,6 +34,7 @@ class ReleaseWorkload {
     std::string program;
     uint64_t version = 0;
     std::string volume;
+    bool has_written = true;
   };
 
   orchestrator::Command draw_command();

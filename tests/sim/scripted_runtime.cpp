@@ -63,6 +63,7 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   }
   if (script_.on_start) script_.on_start(*this, config);
   state.health_check = config.health_check;
+  state.checks_data = config.checks_data;
   state.run = next_run_++;
   state.reserved = config.resources.reservations;
   if (state.behaviour.exits_with != 0) state.slot = config.name.substr(0, config.name.rfind('.'));
@@ -229,13 +230,17 @@ void ScriptedRuntime::exited(TaskId task, uint64_t run, int64_t code) {
   const auto found = containers_.find(task);
   if (found == containers_.end() || found->second.run != run) return;
   if (found->second.last && !is_running(found->second.last)) return;
-  found->second.last = exit_event(code);
+  ports::ContainerExited exit = exit_event(code);
+  exit.is_data_unchanged =
+      found->second.checks_data &&
+      (!found->second.behaviour.writes || found->second.storage != Storage::kStateful);
+  found->second.last = exit;
   hold(found->second, false);
   if (faults_.exits_are_lost) {
     found->second.held_back = true;
     return;
   }
-  if (listener_) listener_(task, exit_event(code));
+  if (listener_) listener_(task, exit);
 }
 
 // A container that has not started yet ends without ever running, like a real one that is killed

@@ -30,6 +30,7 @@ struct Behaviour {
   // Not empty: the image cannot be prepared, for this reason
   std::string rejects;
   bool is_unreachable = false;  // the reason is an outage of its registry
+  bool writes = true;           // It changes a file in each volume that it can write to.
   // Only each n-th task of the image follows this script
   uint64_t every = 1;
 };
@@ -163,6 +164,7 @@ class ScriptedRuntime final : public ports::Runtime {
     Storage storage = Storage::kStateless;
     Instant fenced_at = kNever;
     bool is_stopping = false;
+    bool checks_data = false;
     bool holds = false;      // its reservation counts in reserved()
     bool held_back = false;  // its start or its exit event is delayed by a fault
   };

@@ -11,6 +11,7 @@
 #include "tests/sim/image_workload.h"
 #include "tests/sim/placement_workload.h"
 #include "tests/sim/release_workload.h"
+#include "tests/sim/way_back.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {
@@ -394,7 +395,11 @@ SimulationResult Simulation::run() {
   stop_background_faults();
   power_cycle_one();
   if (std::string violation = converge(); !violation.empty()) return result(violation);
-  if (plan_.load == Load::kStack) return result(releases_.finish(5));
+  if (plan_.load == Load::kStack) {
+    const std::string violation = releases_.finish(5);
+    return result(violation.empty() && plan_.seed % 3 == 0 ? check_way_back(cluster_, plan_.seed)
+                                                           : violation);
+  }
   if (plan_.load == Load::kPlacement) return result(placement_.finish());
   if (load_time_.ns == 0) return result();
   if (std::string violation = images_.finish(); !violation.empty()) return result(violation);

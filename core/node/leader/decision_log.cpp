@@ -301,6 +301,14 @@ struct DraftDescriber {
             {"reason", to_string(release.plans[i].change)}}},
           {object_id(release.id)});
     }
+    if (altered.created() && release.goes_forward())
+      add({LogLevel::kWarn,
+           "orchestrator",
+           "going forward again",
+           {{"stack", release.stack},
+            {"release", release.restored_number},
+            {"reason", "the old version crashes, too: " + release.forward_cause}}},
+          {object_id(release.id)});
     if (altered.before && altered.before->phase == release.phase) {
       if (altered.before->trial.state == release.trial.state) return;
       const char* const reason = release.trial.state == TrialState::kEndedCrashing

@@ -192,6 +192,7 @@ Status check_no_second_writer(const Draft& draft, const CommandContext& context,
 // Returns true if the release would only repeat the last one.
 bool changes_nothing(const Releases& earlier, const StackRelease& release) {
   if (earlier.empty() || earlier.back()->phase != ReleasePhase::kSucceeded) return false;
+  if (earlier.back()->goes_forward()) return false;  // A release of a user ends its warning.
   if (!has_same_versions(release, *earlier.back()) || !release.pruned.empty()) return false;
   // A stack that has moved to this series must not be pruned by its former one.
   if (release.origin.bundle && release.origin.bundle->series != series_of(earlier)) return false;

@@ -86,6 +86,7 @@ size_t ReleaseMonitor::tolerated_crashes(const Round& round, const StackRelease&
 
 bool ReleaseMonitor::has_failed(Round& round, const StackRelease& release, const ReleaseView& view,
                                 size_t index) {
+  if (release.goes_forward()) return false;  // Its way back has failed already.
   const ReleaseView::Member& member = view.members()[index];
   const ServiceProgress& progress = member.progress;
   VersionMonitor& version = watches_[index].version;

@@ -7,6 +7,7 @@
 #include "core/orchestrator/channels.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/releases/forward.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
@@ -36,14 +37,6 @@ void complete_update(Service& service, WallTime wall) {
       UpdateStatus{is_rollback ? UpdateState::kRollbackCompleted : UpdateState::kCompleted,
                    service.update_status->started_at, wall,
                    is_rollback ? "rollback completed" : "update completed"};
-}
-
-void pause_update(Service& service, const std::string& cause) {
-  if (!is_in_state(service, UpdateState::kUpdating)) return;
-  if (service.spec.update.value_or(UpdateConfig()).failure_action == FailureAction::kContinue)
-    return;
-  service.update_status->state = UpdateState::kPaused;
-  service.update_status->message = "update paused: " + cause;
 }
 
 void record_verdict(Round& round, StackRelease& release, const ReleaseView::Member& member,
@@ -112,7 +105,7 @@ void judge_services(Round& round, const CommandContext& context, StackRelease& r
 }
 
 void start_services(Round& round, const CommandContext& context, StackRelease& release,
-                    ReleaseView& view, ReleaseMonitor& monitor) {
+                    ReleaseView& view, ReleaseMonitor& monitor, DataMonitor& data) {
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const ReleaseView::Member& member = view.members()[i];
     if (awaits_verdict(member.stage)) stop_services(round, view.services_to_stop_first(i));
@@ -125,12 +118,14 @@ void start_services(Round& round, const CommandContext& context, StackRelease& r
       continue;
     const bool is_independent =
         !member.plan.is_step && member.progress.ready > 0 && view.lacks_prerequisite(i);
+    const Ref<Service> before = member.service;
     if (const auto applied = apply_service(round.draft, context, release, i); !applied.ok())
       return fail_release(release, member.spec.name + ": " + applied.error().message);
     if (is_independent)
       edit_service(round.draft, member.service->id,
                    [](Service& service) { service.rollout->is_independent = true; });
     view.refresh(i);
+    data.begin(round.draft, before.get(), *member.service);
     if (!is_skipped) continue;
     record_verdict(round, release, member, RolloutStage::kSkipped);
     view.refresh(i);
@@ -165,6 +160,7 @@ void finish_success(Round& round, StackRelease& release, bool has_trial) {
 void finish_failure(Round& round, std::vector<StackRelease>& releases) {
   const ReleaseOrigin& origin = releases.front().origin;
   std::string report = releases.front().cause;
+  begin_rollback_trial(round.draft, releases);
   for (StackRelease& release : releases) {
     for (const Ref<Service>& service : services_of(round.draft, release.stack)) {
       if (service->rollout && service->rollout->stage == RolloutStage::kRemoving)
@@ -223,7 +219,7 @@ bool ReleaseSupervisor::update(Round& round, StackRelease& release) {
   monitor.observe(round, view);
   judge_services(round, context, release, view, monitor);
   if (release.phase == ReleasePhase::kUpdating)
-    start_services(round, context, release, view, monitor);
+    start_services(round, context, release, view, monitor, data_);
   return release.phase == ReleasePhase::kUpdating &&
          std::ranges::all_of(view.members(), is_settled, &ReleaseView::Member::stage) &&
          std::ranges::none_of(view.members(), is_following_owner);
@@ -231,7 +227,8 @@ bool ReleaseSupervisor::update(Round& round, StackRelease& release) {
 
 bool ReleaseSupervisor::undo(Round& round, StackRelease& release) {
   size_t state_bytes = 0;
-  undo_services(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, release);
+  undo_services(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, data_, release);
+  data_.finish(round.draft, release);
   Instant& failed_at = progress_[release.id].failed_at;
   failed_at = earlier(failed_at, round.now);
   const auto is_done = [&](const Ref<Service>& service) {
@@ -269,9 +266,22 @@ void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& rel
       fail_release(failed, release.services[loop->index].name + ": crash loop: " + loop->cause,
                    loop->task);
       failed.trial.state = TrialState::kFailed;
+      failed.rollback_trial.crashed = release.services[loop->index].name;
       round.draft.put(failed);
     }
     return;
+  }
+  if (round.now < ends_at) return round.wake_at(ends_at);
+  for (const StackRelease& release : releases) end_trial(round.draft, release.stack, round.wall);
+}
+
+void ReleaseSupervisor::watch_rollback(Round& round, const std::vector<StackRelease>& releases) {
+  Instant ends_at = kNever;
+  for (const StackRelease& release : releases) {
+    TrialMonitor& monitor = trials_.try_emplace(release.id, round, release).first->second;
+    ends_at = earlier(ends_at, monitor.ends_at());
+    if (const auto loop = monitor.find_crash_loop(round, release))
+      return go_forward(round, releases, release, *loop);
   }
   if (round.now < ends_at) return round.wake_at(ends_at);
   for (const StackRelease& release : releases) end_trial(round.draft, release.stack, round.wall);
@@ -311,7 +321,12 @@ void ReleaseSupervisor::advance_request(Round& round, std::vector<StackRelease>&
   const auto failed = find_failed();
   if (failed == releases.end()) return;
   for (StackRelease& release : releases) fail_release(release, failed->cause, failed->failed_task);
-  if (finish_all(kRollingBack, &ReleaseSupervisor::undo)) finish_failure(round, releases);
+  if (!finish_all(kRollingBack, &ReleaseSupervisor::judge_data) ||
+      !finish_all(kRollingBack, &ReleaseSupervisor::undo))
+    return;
+  finish_failure(round, releases);
+  for (const StackRelease& release : releases)
+    trials_.insert_or_assign(release.id, TrialMonitor(round));
 }
 
 bool ReleaseSupervisor::run(Round& round) {
@@ -319,10 +334,16 @@ bool ReleaseSupervisor::run(Round& round) {
   round.wake = kNever;
   std::map<std::string, std::vector<StackRelease>> requests;
   std::map<std::string, std::vector<StackRelease>> requests_on_trial;
+  std::map<std::string, std::vector<StackRelease>> rollbacks_on_trial;
+  data_.observe(round);
   for (const auto& [stack, release] : newest_releases(round.draft)) {
     if (release->trial.state == TrialState::kRunning) {
       is_dirty_ = true;
       requests_on_trial[release->origin.request_id].push_back(*release);
+    }
+    if (release->is_rollback_on_trial()) {
+      is_dirty_ = true;
+      rollbacks_on_trial[release->origin.request_id].push_back(*release);
     }
     if (!is_under_way(release->phase)) continue;
     is_dirty_ = true;
@@ -337,6 +358,7 @@ bool ReleaseSupervisor::run(Round& round) {
     if (!is_under_way(releases.front().phase)) remove_unused_versions(round.draft);
   }
   for (auto& [id, releases] : requests_on_trial) watch_trial(round, releases);
+  for (const auto& [id, releases] : rollbacks_on_trial) watch_rollback(round, releases);
   settle_channels(round.draft);
   end_rollouts(round);
   size_t state_bytes = 0;
@@ -344,7 +366,8 @@ bool ReleaseSupervisor::run(Round& round) {
     finish_removal(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, *release);
   std::erase_if(trials_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
-    return !release || release->trial.state != TrialState::kRunning;
+    return !release ||
+           (release->trial.state != TrialState::kRunning && !release->is_rollback_on_trial());
   });
   std::erase_if(progress_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);

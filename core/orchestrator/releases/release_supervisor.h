@@ -5,9 +5,12 @@
 //        |          |            | (while on trial)
 //        +----------+------------+-> rolling back -> failed
 //
+// If the old version then crashes, too, a new release goes forward again.
+//
 // The phase is in the release, and each service says how far the release is with it. Any part of a
 // draft may be lost with its leader, so each run derives from these two what is left to do.
 
+#include "core/orchestrator/releases/data_monitor.h"
 #include "core/orchestrator/releases/release_monitor.h"
 #include "core/orchestrator/releases/trial.h"
 
@@ -22,6 +25,7 @@ class ReleaseSupervisor {
   // way, is on trial, or has changed.
   bool run(Round& round);
   Instant next_deadline() const { return deadline_; }
+  const DataMonitor& data() const { return data_; }
 
  private:
   struct Progress {
@@ -32,12 +36,15 @@ class ReleaseSupervisor {
 
   void advance_request(Round& round, std::vector<StackRelease>& releases);
   void watch_trial(Round& round, std::vector<StackRelease>& releases);
+  void watch_rollback(Round& round, const std::vector<StackRelease>& releases);
   bool pull(Round& round, StackRelease& release);
   bool update(Round& round, StackRelease& release);
+  bool judge_data(Round& round, StackRelease& release) { return data_.judge(round, release); }
   bool undo(Round& round, StackRelease& release);
 
   std::map<StackReleaseId, Progress> progress_;  // of the releases that are under way
   std::map<StackReleaseId, TrialMonitor> trials_;
+  DataMonitor data_;
   Instant deadline_ = kNever;
   bool is_dirty_ = true;
 };

@@ -110,13 +110,30 @@ bool ReleaseView::is_met(const Member& dependent, const Dependency& dependency,
           }));
 }
 
-bool ReleaseView::lacks_prerequisite(size_t index) const {
+std::vector<const ReleaseView::Member*> ReleaseView::lacking_prerequisites(size_t index) const {
   const std::set<std::string> needed = prerequisites_of(release_, index);
-  return std::ranges::any_of(members_, [&](const Member& other) {
-    return needed.contains(other.spec.name) && !other.plan.is_step && other.service &&
-           !is_suspended(*other.service) && other.progress.state == ServiceState::kWaiting &&
-           other.progress.ready == 0;
-  });
+  std::vector<const Member*> lacking;
+  for (const Member& other : members_) {
+    if (needed.contains(other.spec.name) && !other.plan.is_step && other.service &&
+        !is_suspended(*other.service) && other.progress.state == ServiceState::kWaiting &&
+        other.progress.ready == 0)
+      lacking.push_back(&other);
+  }
+  return lacking;
+}
+
+// Returns true if the service waits, maybe through others, for one that a release has stopped. It runs
+// again when the release goes on, so the release must not wait for it.
+bool ReleaseView::waits_for_stopped_service(const Member& member) const {
+  state::Ref<Task> task = member.progress.task;
+  for (size_t depth = 0; depth < members_.size(); ++depth) {
+    if (!task || task->status.wait->kind != WaitKind::kDependency) return false;
+    const state::Ref<Service> awaited = draft_.service_by_name(task->status.wait->service);
+    if (!awaited) return false;
+    if (awaited->stopped_by == StoppedBy::kRelease) return true;
+    task = progress_of(draft_, liveness_, *awaited, false).task;
+  }
+  return false;
 }
 
 // Returns true if a task of the new version would get a node when these services have stopped. Nodes
@@ -167,8 +184,9 @@ std::string ReleaseView::placement_obstacle(size_t index) const {
       return dependency.condition != DependencyCondition::kCompleted &&
              !is_met(other, dependency, false);
     };
+    const auto is_lost = [&](const Member* one) { return !waits_for_stopped_service(*one); };
     if (!finds_node(other, stopping) ||
-        (lacks_prerequisite(i) &&
+        (std::ranges::any_of(lacking_prerequisites(i), is_lost) &&
          std::ranges::any_of(dependencies_of(other.spec.task->container.labels), is_unmet)))
       return "service " + other.spec.name + " must stop for it, but could not start again";
   }
@@ -255,6 +273,7 @@ std::optional<std::string> ReleaseView::wait_reason_of(size_t index) const {
   const ServiceProgress& progress = member.progress;
   if (awaits_verdict(member.stage)) {
     if (progress.state == ServiceState::kWaiting) return progress.detail;
+    if (progress.state == ServiceState::kFailing && release_.goes_forward()) return progress.detail;
     if (lacks_prerequisite(index) && !member.service->rollout->is_independent)
       return "a service that it needs cannot run";
     return std::nullopt;

@@ -36,7 +36,7 @@ class ReleaseView {
   // Returns why it is not the turn of a pending service; empty if it is.
   std::string obstacle(size_t index) const;
   // Returns true if a service for which this one waits, and which is no step, cannot run for now.
-  bool lacks_prerequisite(size_t index) const;
+  bool lacks_prerequisite(size_t index) const { return !lacking_prerequisites(index).empty(); }
   // Returns the services whose tasks must have ended before this one starts.
   std::vector<state::Ref<Service>> services_to_stop_first(size_t index) const;
   // Returns true if a service for which this one waits has no verdict yet, or is starting.
@@ -48,6 +48,8 @@ class ReleaseView {
   std::string wait_reason() const;
 
  private:
+  std::vector<const Member*> lacking_prerequisites(size_t index) const;
+  bool waits_for_stopped_service(const Member& member) const;
   bool is_met(const Member& dependent, const Dependency& dependency, bool needs_only_turn) const;
   std::optional<std::string> wait_reason_of(size_t index) const;
   std::string placement_obstacle(size_t index) const;

@@ -52,20 +52,6 @@ bool has_new_version_started(const Draft& draft, const Service& service) {
   });
 }
 
-// Returns true if both run the same image on the same data, so that each can read what the other wrote.
-bool is_same_program_and_data(const ServiceSpec& first, const ServiceSpec& second) {
-  const auto data_mounts_of = [](const ServiceSpec& spec) {
-    std::set<std::pair<std::string, std::string>> mounts;
-    for (const Mount& mount : spec.task->container.mounts) {
-      if (!mount.read_only && mount.type != MountType::kTmpfs)
-        mounts.emplace(mount.source, mount.target);
-    }
-    return mounts;
-  };
-  return first.task->container.image == second.task->container.image &&
-         data_mounts_of(first) == data_mounts_of(second);
-}
-
 // A task stays in the state `starting` until its health check has passed once.
 bool has_never_passed_check(const Draft& draft, const Service& service) {
   // The version of a replaced release has not run long enough to say anything.
@@ -98,7 +84,7 @@ bool has_begun(const Service& service, const ServiceSpec& spec, const ServicePla
 bool has_way_back(const Draft& draft, const Service& before, const Service& after, bool is_step) {
   if (!after.previous_spec || after.has_previous_failed) return false;
   // If the present version has not worked, the previous one is older than what has written the data.
-  return is_step || is_same_program_and_data(*after.previous_spec, before.spec) ||
+  return is_step || is_same_program_and_data(*after.previous_spec->task, *before.spec.task) ||
          !has_data(draft, before, *after.spec.task);
 }
 
@@ -218,6 +204,27 @@ uint64_t force_update_for(const Draft& draft, const CommandContext& context, con
 
 }  // namespace
 
+bool is_same_program_and_data(const TaskSpec& first, const TaskSpec& second) {
+  const auto data_mounts_of = [](const TaskSpec& spec) {
+    std::set<std::pair<std::string, std::string>> mounts;
+    for (const Mount& mount : spec.container.mounts) {
+      if (!mount.read_only && mount.type != MountType::kTmpfs)
+        mounts.emplace(mount.source, mount.target);
+    }
+    return mounts;
+  };
+  return first.container.image == second.container.image &&
+         data_mounts_of(first) == data_mounts_of(second);
+}
+
+void pause_update(Service& service, const std::string& cause) {
+  if (!is_in_state(service, UpdateState::kUpdating)) return;
+  if (service.spec.update.value_or(UpdateConfig()).failure_action == FailureAction::kContinue)
+    return;
+  service.update_status->state = UpdateState::kPaused;
+  service.update_status->message = "update paused: " + cause;
+}
+
 bool uses_host(const ServiceSpec& spec) {
   const ContainerSpec& container = spec.task->container;
   const TaskSettings settings = task_settings_of(container.labels);
@@ -320,7 +327,9 @@ UndoAction undo_action(const Draft& draft, const StackRelease& release, const Se
   if (!has_data(draft, service, *spec.task)) return rollout.undo;
   // The way back leads to the newer program, which has written the data.
   if (release.is_downgrade && rollout.release == release.number) return rollout.undo;
-  const auto is_same = [&](const ServiceSpec& old) { return is_same_program_and_data(old, spec); };
+  const auto is_same = [&](const ServiceSpec& old) {
+    return is_same_program_and_data(*old.task, *spec.task);
+  };
   if (rollout.undo == UndoAction::kRollBack && service.previous_spec &&
       is_same(*service.previous_spec))
     return rollout.undo;

@@ -15,6 +15,12 @@ void edit_service(state::Draft& draft, ServiceId id, Edit edit) {
   draft.put(std::move(service));
 }
 
+// Returns true if both run the same image on the same data, so that each can read what the other wrote.
+bool is_same_program_and_data(const TaskSpec& first, const TaskSpec& second);
+
+// Pauses an update that is in progress, unless its failure action is `continue`.
+void pause_update(Service& service, const std::string& cause);
+
 // Returns true if the tasks use a device, or the ports, the network or a socket of their node.
 bool uses_host(const ServiceSpec& spec);
 

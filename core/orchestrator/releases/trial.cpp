@@ -23,7 +23,12 @@ constexpr Duration kVerdictDelay = seconds(8);
 bool is_on_trial(const StackRelease& release, size_t index) {
   const ServiceMode& mode = release.services[index].mode;
   if (mode.replicated_job || mode.global_job) return false;
-  return release.plans[index].has_new_version() && !release.plans[index].is_step;
+  if (release.goes_forward()) return false;  // The cluster must not alternate between two versions.
+  if (release.phase != ReleasePhase::kFailed)
+    return release.plans[index].has_new_version() && !release.plans[index].is_step;
+  const std::string& name = release.services[index].name;
+  return name == release.rollback_trial.crashed ||
+         std::ranges::count(release.rollback_trial.with_unchanged_data, name) > 0;
 }
 
 TrialMonitor::CrashLoop describe_crash_loop(const state::Draft& draft, size_t index,
@@ -60,8 +65,13 @@ void begin_trial(const state::Draft& draft, StackRelease& release) {
 
 void end_trial(state::Draft& draft, const std::string& stack, WallTime wall) {
   const Releases releases = releases_of(draft, stack);
-  if (releases.empty() || releases.back()->trial.state != TrialState::kRunning) return;
+  if (releases.empty()) return;
   StackRelease release = *releases.back();
+  release.rollback_trial = {};
+  if (release.trial.state != TrialState::kRunning) {
+    if (release != *releases.back()) draft.put(std::move(release));
+    return;
+  }
   release.trial = {};
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const Ref<Service> service = draft.base().service_by_name(release.services[i].name);
@@ -75,7 +85,7 @@ TrialMonitor::TrialMonitor(const Round& round) : ends_at_(round.now + kReleaseTr
   observe_nodes(round);
 }
 
-// The release was last written at its success. If the clock puts that outside the period, the clock
+// The release was last written when its trial began. If the clock puts that outside the period, the clock
 // is wrong or the site has been off, and the trial begins again.
 TrialMonitor::TrialMonitor(const Round& round, const StackRelease& release) : TrialMonitor(round) {
   const Duration age = round.wall - release.meta.updated_at;

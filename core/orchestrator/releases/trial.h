@@ -1,7 +1,8 @@
 #pragma once
 // The trial of a release: for kReleaseTrialPeriod after its success, a crash loop of a changed
 // service still fails it (docs/decisions/0080). Its services have no rollout meanwhile, so all other
-// code treats them as deployed.
+// code treats them as deployed. After a failure, the old versions have a trial with the same rules
+// (RollbackTrial).
 
 #include <optional>
 
@@ -17,7 +18,7 @@ bool needs_trial(const StackRelease& release);
 void begin_trial(const state::Draft& draft, StackRelease& release);
 
 // Ends the trial of the stack's newest release without a verdict; no effect if it has none. Records
-// whether a changed service was crashing before this draft.
+// whether a changed service was crashing before this draft. This also ends the trial of a rollback.
 void end_trial(state::Draft& draft, const std::string& stack, WallTime wall);
 
 // The leader's memory of one trial.
@@ -29,7 +30,7 @@ class TrialMonitor {
     TaskId task;  // Its output explains the crash.
   };
 
-  // Starts the period of a release that succeeds now.
+  // Starts the period of a release that succeeds now, or has just gone back.
   explicit TrialMonitor(const Round& round);
   // Continues the trial that an earlier leader has begun.
   TrialMonitor(const Round& round, const StackRelease& release);

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "core/orchestrator/commands/service_commands.h"
+#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/orchestrator/releases/stack_removal.h"
+#include "core/orchestrator/slot.h"
 #include "core/placement/data_group.h"
 #include "core/state/reservations.h"
 
@@ -18,9 +20,11 @@ using state::Ref;
 
 class ReleaseUndo {
  public:
-  ReleaseUndo(Draft& draft, const CommandContext& context, StackRelease& release)
+  ReleaseUndo(Draft& draft, const CommandContext& context, const DataMonitor& data,
+              StackRelease& release)
       : draft_(draft),
         context_(context),
+        data_(data),
         release_(release),
         good_(last_good_release(releases_of(draft, release.stack))) {}
 
@@ -76,11 +80,16 @@ class ReleaseUndo {
 
   // Returns what has been done to the service, or why nothing has.
   UndoAction take_back(const Service& service, const ServicePlan& plan) {
-    const UndoAction action = undo_action(draft_, release_, service, plan.is_step);
+    const bool is_data_unchanged = data_.is_unchanged(service.id);
+    const UndoAction action = is_data_unchanged
+                                  ? service.rollout->undo
+                                  : undo_action(draft_, release_, service, plan.is_step);
     if (action == UndoAction::kRemove && has_kept_dependent(service))
       return UndoAction::kKeepForDependent;
     if (action == UndoAction::kRollBack && !roll_back_service(service).ok())
       return UndoAction::kKeepWithoutWayBack;
+    if (action == UndoAction::kRollBack && is_data_unchanged && !release_.goes_forward())
+      release_.rollback_trial.with_unchanged_data.push_back(service.spec.name);
     return action;
   }
 
@@ -108,6 +117,7 @@ class ReleaseUndo {
       if (keeps_new_version(action)) {
         rollout.enter(release_.number, RolloutStage::kKept);
         after.has_spec_failed = after.has_spec_failed || !has_passed;
+        if (!has_passed && has_untouched_slot(after)) pause_update(after, "its release has failed");
       } else if (action == UndoAction::kRemove) {
         rollout.enter(release_.number, RolloutStage::kRemoving);
         after.stopped_by = StoppedBy::kRelease;
@@ -120,6 +130,15 @@ class ReleaseUndo {
       }
       after.rollout = rollout;
     });
+  }
+
+  bool has_untouched_slot(const Service& service) const {
+    return std::ranges::any_of(slots_of(service, draft_.tasks_of_service(service.id)),
+                               [&](const Slot& slot) {
+                                 const Task& task = *slot.tasks.back();
+                                 return task.desired_state <= TaskState::kRunning &&
+                                        is_dirty(service, task, draft_.node(task.node_id).get());
+                               });
   }
 
   // The release may name a service again that a replaced release has stopped for its successor.
@@ -188,8 +207,9 @@ class ReleaseUndo {
     }
     for (const Ref<Service>& other : services_of(draft_, release_.stack)) {
       const RolloutStage stage = other->rollout.value_or(Rollout()).stage;
-      const bool returns_in_its_place =
-          stage == RolloutStage::kRolledBack && !is_in_good_release(old.name) && !other->is_skipped;
+      const bool returns_in_its_place = stage == RolloutStage::kRolledBack &&
+                                        !is_in_good_release(old.name) && !other->is_skipped &&
+                                        placement::shares_data(*old.task, *other->spec.task);
       if ((stage == RolloutStage::kKept || returns_in_its_place) && has_taken_over(*other, old))
         return true;
     }
@@ -223,6 +243,7 @@ class ReleaseUndo {
 
   Draft& draft_;
   const CommandContext& context_;
+  const DataMonitor& data_;
   StackRelease& release_;
   const ReleaseRef good_;           // Null if no release has succeeded.
   std::vector<Ref<Service>> kept_;  // So far; a dependent comes before its dependencies.
@@ -230,8 +251,9 @@ class ReleaseUndo {
 
 }  // namespace
 
-void undo_services(Draft& draft, const CommandContext& context, StackRelease& release) {
-  ReleaseUndo(draft, context, release).run();
+void undo_services(Draft& draft, const CommandContext& context, const DataMonitor& data,
+                   StackRelease& release) {
+  ReleaseUndo(draft, context, data, release).run();
 }
 
 }  // namespace es::orchestrator

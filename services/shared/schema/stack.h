@@ -126,13 +126,16 @@ struct Release {
   std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
   Labels images = {};                // by the name of the service
   TrialState trial = TrialState::kNone;
+  // If the cluster has returned to the failed release `restored_number`: how the old version crashed.
+  std::optional<std::string> forward_cause = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Number", &Release::number), field(2, "CreatedAt", &Release::created_at),
       field(3, "Outcome", &Release::phase), field(4, "RestoredNumber", &Release::restored_number),
       field(5, "Images", &Release::images), field(6, "Missing", &Release::missing),
       field(7, "RolledBack", &Release::was_rolled_back), field(8, "Origin", &Release::origin),
-      field(9, "Cause", &Release::cause), field(10, "Trial", &Release::trial));
+      field(9, "Cause", &Release::cause), field(10, "Trial", &Release::trial),
+      field(11, "ForwardCause", &Release::forward_cause));
 };
 
 // The response to PUT /volumes/{name}/merge-preview, whose body lists the files of a project's

@@ -40,11 +40,14 @@ std::string release_images_text(const std::string& stack, const schema::Release&
 }
 
 std::string source_text(const schema::Release& release) {
+  if (release.forward_cause) return "forward to " + std::to_string(release.restored_number);
   if (release.restored_number != 0) return "rollback to " + std::to_string(release.restored_number);
   return !release.origin.bundle ? "deploy" : "bundle " + release.origin.bundle->series;
 }
 
-const char* trial_text(const schema::Release& release) {
+std::string trial_text(const schema::Release& release) {
+  if (release.forward_cause)
+    return "the old version crashed, too: " + *release.forward_cause + "; ";
   if (release.trial == TrialState::kRunning) return "on trial; ";
   return release.trial == TrialState::kEndedCrashing ? "a changed service was crashing; " : "";
 }

@@ -123,6 +123,16 @@ void find_stalls(const state::Draft& draft, const StackRelease& release, WallTim
   }
 }
 
+std::string forward_text(const state::Draft& draft, const StackRelease& release) {
+  std::string first_cause;
+  for (const auto& one : orchestrator::releases_of(draft, release.stack)) {
+    if (one->number == release.restored_number) first_cause = " (" + one->cause + ")";
+  }
+  return "release " + std::to_string(release.restored_number) + " has failed" + first_cause +
+         " and went back, but the old version crashed, too (" + release.forward_cause +
+         "), so the cluster went forward again";
+}
+
 }  // namespace
 
 Result<schema::ReleaseProgress> release_progress(const Backends& backends,
@@ -182,6 +192,7 @@ std::vector<schema::Release> release_history(const Backends& backends, const std
                     one->restored_number, one->origin, one->cause,
                     orchestrator::missing_parts(draft, *one)});
     list.back().trial = one->trial.state;
+    if (one->goes_forward()) list.back().forward_cause = one->forward_cause;
     for (const ServiceSpec& spec : one->services)
       list.back().images[spec.name] = spec.task->container.image;
   }
@@ -200,6 +211,7 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
                           : release->cause});
     stacks.back().trial = release->trial.state;
     stacks.back().is_first = release->is_first;
+    if (release->goes_forward()) stacks.back().forward_cause = forward_text(draft, *release);
     if (!release->failed_task.empty()) stacks.back().failed_task = release->failed_task;
     if (is_under_way(release->phase))
       find_stalls(draft, *release, backends.system.now(), stacks.back());
