@@ -5,10 +5,11 @@
 namespace es::agent {
 
 bool LocalEndpoints::Own::follow(const TrafficOf& traffic_of) {
-  const Traffic before{endpoint.is_running, endpoint.is_fallback};
+  const Traffic before{endpoint.is_running, endpoint.is_fallback, endpoint.is_starting};
   const Traffic current = traffic_of(endpoint.id, according_to_leader);
   endpoint.is_running = current.is_running;
   endpoint.is_fallback = current.is_fallback;
+  endpoint.is_starting = current.is_starting;
   return current != before;
 }
 
@@ -17,7 +18,8 @@ void LocalEndpoints::correct(UpdateNetwork& update, const TrafficOf& traffic_of)
   for (wire::NetworkState& state : update.put) {
     auto* endpoint = std::get_if<wire::Endpoint>(&state);
     if (endpoint == nullptr || endpoint->node != self_) continue;
-    Own& own = own_[endpoint->id] = {*endpoint, {endpoint->is_running, endpoint->is_fallback}};
+    Own& own = own_[endpoint->id] = {
+        *endpoint, {endpoint->is_running, endpoint->is_fallback, endpoint->is_starting}};
     if (own.follow(traffic_of)) *endpoint = own.endpoint;
   }
 }

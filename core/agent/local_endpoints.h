@@ -17,6 +17,7 @@ class LocalEndpoints {
   struct Traffic {
     bool is_running = false;
     bool is_fallback = false;
+    bool is_starting = false;
     bool operator==(const Traffic&) const = default;
   };
   using TrafficOf = std::function<Traffic(TaskId task, Traffic according_to_leader)>;

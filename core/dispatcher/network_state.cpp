@@ -155,6 +155,8 @@ std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
   endpoint.host_ports = task->host_ports;
   endpoint.is_running = is_serving(task->status) && task->desired_state <= TaskState::kRunning;
   endpoint.is_fallback = !endpoint.is_running && may_answer(*task, task->status);
+  endpoint.is_starting = !endpoint.may_get_traffic() && container_runs(task->status) &&
+                         task->desired_state <= TaskState::kComplete;
   state::each_address(*task, [&](const NetworkAddress& one) { endpoint.addresses.push_back(one); });
   return endpoint.addresses.empty() ? std::nullopt : std::optional(std::move(endpoint));
 }

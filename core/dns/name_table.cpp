@@ -190,6 +190,17 @@ void NameTable::keep_serving(std::vector<const wire::Endpoint*>& tasks) const {
   std::erase_if(tasks, [&](const auto* task) { return rank(task) != best; });
 }
 
+// The members of a cluster such as etcd pass their health checks only after they have found each other.
+void NameTable::keep_reachable(std::vector<const wire::Endpoint*>& tasks) const {
+  std::vector<const wire::Endpoint*> starting = tasks;
+  std::erase_if(starting, [&](const wire::Endpoint* task) {
+    return !task->is_starting || lost_nodes_.contains(task->node);
+  });
+  keep_serving(tasks);
+  const bool is_lost = tasks.empty() || lost_nodes_.contains(tasks.front()->node);
+  if (is_lost && !starting.empty()) tasks = std::move(starting);
+}
+
 std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const {
   const auto all = tasks_of(id);
   std::vector<const wire::Endpoint*> running(all.begin(), all.end());
@@ -343,7 +354,7 @@ std::optional<Answer> NameTable::find_container(Scope scope, std::string_view na
     }
   }
   if (tasks.empty() && !is_first_slot) return std::nullopt;
-  keep_serving(tasks);
+  keep_reachable(tasks);
   return answer_with(tasks, scope.network);
 }
 
@@ -356,7 +367,7 @@ std::optional<Answer> NameTable::find_hostname(Scope scope, std::string_view nam
     const NetworkAddress* const address = address_in(endpoint->addresses, scope.network);
     if (address != nullptr && is_shared(*address)) tasks.push_back(endpoint);
   }
-  keep_serving(tasks);
+  keep_reachable(tasks);
   if (tasks.empty()) return std::nullopt;
   return answer_with(tasks, scope.network);
 }

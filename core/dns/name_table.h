@@ -9,6 +9,7 @@
 //   shop-web-1                  the task whose container has this name
 //   broker, broker.backend      each task with this host name, unless it is one of the names above
 //
+// The last two kinds of names prefer tasks that serve, and fall back to those that are starting.
 // A task finds only what is in one of its own networks. A name in its own stack hides the same name
 // elsewhere, also while that service has no task.
 
@@ -110,6 +111,7 @@ class NameTable {
   std::optional<Answer> find_hostname(Scope scope, std::string_view name);
   Answer answer_with(const std::vector<const wire::Endpoint*>& tasks, NetworkId network);
   void keep_serving(std::vector<const wire::Endpoint*>& tasks) const;
+  void keep_reachable(std::vector<const wire::Endpoint*>& tasks) const;
   void rotate(Answer& answer);
   std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments,
                                   std::string_view name);

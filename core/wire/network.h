@@ -118,6 +118,8 @@ struct Endpoint {
   bool is_fallback = false;
   // The receiver must masquerade the clients of published ports, even with source=keep.
   bool needs_masquerade = false;
+  // Its container runs, but gets no traffic, because it has not passed its health check.
+  bool is_starting = false;
 
   bool may_get_traffic() const { return is_running || is_fallback; }
 
@@ -127,7 +129,8 @@ struct Endpoint {
       field(5, "Addresses", &Endpoint::addresses), field(6, "IsRunning", &Endpoint::is_running),
       field(7, "HostPorts", &Endpoint::host_ports), field(8, "Hostname", &Endpoint::hostname),
       field(9, "IsFallback", &Endpoint::is_fallback),
-      field(10, "NeedsMasquerade", &Endpoint::needs_masquerade));
+      field(10, "NeedsMasquerade", &Endpoint::needs_masquerade),
+      field(11, "IsStarting", &Endpoint::is_starting));
   bool operator==(const Endpoint&) const = default;
 };
 

@@ -72,10 +72,11 @@ def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labe
 
 def archive_of_layers(layers, name="layers:latest", settings=None):
     config, manifest = config_and_manifest(layers, settings)
+    has_registry = "." in name.rpartition("/")[0]
     index = to_json({"schemaVersion": 2, "manifests": [{
         "mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": digest(manifest),
         "size": len(manifest),
-        "annotations": {"io.containerd.image.name": f"docker.io/library/{name}",
+        "annotations": {"io.containerd.image.name": name if has_registry else f"docker.io/library/{name}",
                         "org.opencontainers.image.ref.name": "latest"}}]})
     return tar_of([member("oci-layout", data=to_json({"imageLayoutVersion": "1.0.0"})),
                    *(blob(stored) for stored, _ in layers), blob(config), blob(manifest),

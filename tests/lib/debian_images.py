@@ -46,6 +46,8 @@ IMAGES = {
     "prom/node-exporter:latest": (["/usr/bin/prometheus-node-exporter"], [],
                                   {"Entrypoint": ["prometheus-node-exporter"], "User": "nobody"}),
 }
+# Likewise, but these are not on Docker Hub, so a test loads them.
+OTHER_IMAGES = {"quay.io/coreos/etcd:v3.5.21": (["/usr/bin/etcd", "/usr/bin/etcdctl"], [], {"Env": ["PATH=/bin:/usr/bin"]})}
 
 
 def library_path():
@@ -72,7 +74,7 @@ def with_libraries(paths):
 
 def make_image(lab, name):
     """Returns the path of an archive. `image load` names it "postgres:15-alpine", for example."""
-    paths, directories, settings = IMAGES[name]
+    paths, directories, settings = (IMAGES | OTHER_IMAGES)[name]
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
         files = with_libraries(paths)
@@ -86,7 +88,7 @@ def make_image(lab, name):
             info.uid = info.gid = NOBODY
             tar.addfile(info)
     layers = [busybox_layer(lab), gzip_layer(out.getvalue())]
-    return lab.write("debian.tar", archive_of_layers(layers, name.rpartition("/")[2], settings))
+    return lab.write("debian.tar", archive_of_layers(layers, name if name in OTHER_IMAGES else name.rpartition("/")[2], settings))
 
 
 def make_node_image(lab):

@@ -60,8 +60,8 @@ fetch_rsync() {
 fetch_example_programs() {
   local libraries postgresql programs directory
   postgresql=$(apt-cache depends postgresql | awk '/Depends: postgresql-[0-9]/ { print $2 }')
-  programs=(haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter redis-tools
-    python3-{plyvel,psycopg2})
+  programs=(etcd-client etcd-server haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter
+    redis-tools python3-{plyvel,psycopg2})
   mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
     awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
   directory=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)

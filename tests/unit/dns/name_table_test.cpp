@@ -116,6 +116,24 @@ TEST_CASE("a host name leads to the running tasks that have it, in a common netw
   CHECK(lookup(names, kSecond, "mq.site") == "relayed");
 }
 
+TEST_CASE("a host name falls back to a task that is starting, but the service's name does not") {
+  NameTable names = example();
+  wire::Endpoint first = task(kFirst, kWeb, 1, {at(kFront, "10.1.0.2")});
+  wire::Endpoint second = task(kSecond, kWeb, 2, {at(kFront, "10.1.0.3")}, false);
+  first.hostname = "etcd-1";
+  second.hostname = "etcd-2";
+  names.update({first, second}, {});
+  CHECK(lookup(names, kFirst, "etcd-2") == "relayed");  // its container does not run yet
+  second.is_starting = true;
+  names.update({second}, {});
+  CHECK(lookup(names, kFirst, "etcd-2") == "10.1.0.3");
+  CHECK(lookup(names, kFirst, "web") == "10.1.0.2");
+  CHECK(lookup(names, kFirst, "tasks.web") == "10.1.0.2");
+  second.hostname = "etcd-1";
+  names.update({second}, {});
+  CHECK(lookup(names, kFirst, "etcd-1") == "10.1.0.2");
+}
+
 TEST_CASE("tasks on a lost node are not found, unless all others are lost, too") {
   const NodeId other{{2, 2}};
   NameTable names = example();
