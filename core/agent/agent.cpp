@@ -39,6 +39,10 @@ void Agent::session_closed() {
   network_.save_all(effects_);  // the next daemon may find no leader
 }
 
+void Agent::cluster_restored(Instant now) {
+  if (!controller_.is_offline()) offline_at_ = now + kOfflineDelayAfterRestore;
+}
+
 void Agent::reset_session(uint64_t session) {
   receiver_.reset(session);
   network_.drop_partial_set();
@@ -118,7 +122,7 @@ void Agent::suspend() {
 }
 
 Instant Agent::tick(Instant now, WallTime wall) {
-  if (receiver_.session() == 0) offline_at_ = earlier(offline_at_, now + kOfflineDelay);
+  if (receiver_.session() == 0 && offline_at_ == kNever) offline_at_ = now + kOfflineDelay;
   // A leader is about to send the tasks that must run. If it does not, its session ends.
   if (!receiver_.awaits_complete_set()) {
     controller_.set_offline(now >= offline_at_);
@@ -214,7 +218,8 @@ LocalEndpoints::Traffic Agent::traffic_of(TaskId id,
   const bool is_running =
       local.container == ContainerPhase::kRunning &&
       (is_serving(local.status) || (local.is_adopted && according_to_leader.is_running));
-  return {is_running, !is_running && may_answer(local.task, local.status)};
+  const bool is_fallback = !is_running && may_answer(local.task, local.status);
+  return {is_running, is_fallback, !is_running && !is_fallback && container_runs(local.status)};
 }
 
 void Agent::update_network(std::optional<UpdateNetwork> update) {

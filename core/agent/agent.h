@@ -27,6 +27,9 @@ namespace es::agent {
 // tasks may run elsewhere by now. It must exceed an election and the time to open a session;
 // without a leader, it adds to the downtime of every task.
 constexpr Duration kOfflineDelay = seconds(3);
+// The same when the node has just learned that the cluster was restored. Its tasks are then those of
+// a cluster that no longer exists. This must exceed the time to report them and to open a session.
+constexpr Duration kOfflineDelayAfterRestore = seconds(30);
 // After a daemon restart that left containers running, the agent waits this long for a leader
 // before it applies the saved network state. The kernel still has the earlier daemon's rules, which
 // may be newer than the disk, so this is far above kOfflineDelay.
@@ -91,6 +94,8 @@ class Agent {
   // A leader opened a session. Everything that it has not acknowledged is reported again.
   void session_opened(uint64_t session);
   void session_closed();
+  // A manager has announced a restore. Unless the agent acts by itself already, it waits for that one.
+  void cluster_restored(Instant now);
 
   // Applies a message of assignments; ignores those of other sessions. Returns false if an earlier
   // message is missing, or if a complete set exceeds kMaxTasksInSet. The session must then be

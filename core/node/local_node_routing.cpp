@@ -310,7 +310,9 @@ void LocalNode::follow_leader_hint(Step& step, uint64_t term, const wire::Manage
 
 void LocalNode::receive_restored(Step& step, const PeerIdentity& from,
                                  const wire::ClusterRestored& notice, NodeId relay) {
+  const WallTime known = membership().restored_at;
   restore_.receive(step, from.node, notice, is_trusted_manager(step, from), relay);
+  if (membership().restored_at != known) agent_.cluster_restored(step.now);
 }
 
 bool LocalNode::is_trusted_manager(const Step& step, const PeerIdentity& peer) const {
