@@ -34,6 +34,7 @@ state::Ref<Node> holder_of_name(const state::Draft& draft, const std::string& na
 Status check_name_is_free(const state::Draft& draft, const Node& node) {
   const state::Ref<Node> holder = holder_of_name(draft, node.description.hostname, node.id);
   if (!holder || is_earlier_join_of(*holder, node)) return {};
+  if (holder->is_unconfirmed) return {};  // The next run of `restore` takes the suffix away.
   return conflict("the cluster already has a node named " + node.description.hostname +
                   "; if this board replaces it, run `edgeswarm node rm " +
                   holder->description.hostname +

@@ -14,7 +14,8 @@ namespace es::orchestrator {
 // Returns the node, other than `except`, that `name` selects; null if there is none.
 state::Ref<Node> holder_of_name(const state::Draft& draft, const std::string& name, NodeId except);
 
-// Errors: kConflict, with the remedy, if claim_name() would give `node` a suffix.
+// Errors: kConflict, with the remedy, if claim_name() would give `node` a suffix. A name is no
+// error if its node has not reported since a restore.
 Status check_name_is_free(const state::Draft& draft, const Node& node);
 
 // Adds a suffix to node.description.hostname, which is what the board has reported, if another node has

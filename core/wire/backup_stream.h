@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "core/model/backup_schedule.h"
 
@@ -14,10 +15,39 @@ struct BackupDestination {
   BackupSpec spec = {};
   ClusterId cluster = {};    // for the name of the file
   WallTime started_at = {};  // likewise
+  // The stream only reads. The node sends a StoredBackups, and responds to each StoredBackupRead.
+  bool is_reading = false;
 
   static constexpr auto kFields = field_list(field(1, "Spec", &BackupDestination::spec),
                                              field(2, "Cluster", &BackupDestination::cluster),
-                                             field(3, "StartedAt", &BackupDestination::started_at));
+                                             field(3, "StartedAt", &BackupDestination::started_at),
+                                             field(4, "Reading", &BackupDestination::is_reading));
+};
+
+struct StoredBackup {
+  std::string name = {};  // of the file
+  uint64_t size_bytes = 0;
+
+  static constexpr auto kFields = field_list(field(1, "Name", &StoredBackup::name),
+                                             field(2, "Size", &StoredBackup::size_bytes));
+};
+
+// The list comes in messages of this type, the oldest file first. An empty one ends it.
+struct StoredBackups {
+  std::vector<StoredBackup> files = {};
+
+  static constexpr auto kFields = field_list(field(1, "Files", &StoredBackups::files));
+};
+
+// The node responds as to a BackupRead.
+struct StoredBackupRead {
+  std::string name = {};  // of a file in the list
+  uint64_t offset = 0;
+  uint64_t size_bytes = 0;
+
+  static constexpr auto kFields = field_list(field(1, "Name", &StoredBackupRead::name),
+                                             field(2, "Offset", &StoredBackupRead::offset),
+                                             field(3, "Size", &StoredBackupRead::size_bytes));
 };
 
 // A backup ends with the layers::Checksum of all earlier bytes, big-endian, so that a node can check it

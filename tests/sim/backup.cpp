@@ -11,14 +11,20 @@ namespace {
 // For a node to report a volume that it has imported, and for the new manager to report itself.
 constexpr Duration kRestoreReportTimeout = seconds(30);
 
-Status restore_one_volume(Cluster& cluster, const Board& manager, NodeId from, Volume volume) {
+Status restore_one_volume(Cluster& cluster, const Board& manager, const state::Tables& saved,
+                          NodeId from, Volume volume) {
   const state::Tables& tables = *manager.node()->tables();
-  const auto target =
-      orchestrator::restore_target(state::Draft(tables), volume.name, from, manager.id());
-  if (!target.ok() || target->empty()) return {};  // no task needs the data, or no node can take it
-  const orchestrator::RestoreVolume command{volume.name, from, *target};
+  orchestrator::RestoreRequest request{volume.name, from, saved.node(from)->description.hostname,
+                                       manager.id()};
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (cluster.board(i).is_up()) request.disks[cluster.board(i).id()] = {};
+  }
+  const auto target = orchestrator::restore_target(state::Draft(tables), request);
+  // No task needs the data, or no node can take it.
+  if (!target.ok() || target->node.empty()) return {};
+  const orchestrator::RestoreVolume command{volume.name, from, target->node};
   volume.labels.erase(kHandedOverLabel);
-  Board& board = cluster.board(cluster.world().boards_by_node.at(*target).back());
+  Board& board = cluster.board(cluster.world().boards_by_node.at(target->node).back());
   board.runtime().create_volume(std::move(volume));
   const Instant deadline = cluster.world().schedule.now() + kRestoreReportTimeout;
   for (;; cluster.run(milliseconds(250))) {
@@ -72,7 +78,7 @@ Status restore_backup(Cluster& cluster, const Backup& backup, const std::string&
   }
   cluster.found_survivors(found);
   for (const auto& [from, volume] : backup.volumes)
-    ES_CHECK(restore_one_volume(cluster, manager, from, volume));
+    ES_CHECK(restore_one_volume(cluster, manager, saved, from, volume));
   ES_CHECK(cluster.command(orchestrator::FinishRestore{}));
   return {};
 }

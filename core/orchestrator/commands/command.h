@@ -208,7 +208,7 @@ struct RunJob {
   bool operator==(const RunJob&) const = default;
 };
 
-// During a restore: the volume on node `to`, which has the backup's data, takes the place of that on
+// During or after a restore: the volume on node `to`, which has the backup's data, takes the place of that on
 // `from`. Errors: kNotFound until `to` has reported it; kConflict if the data is no longer needed.
 struct RestoreVolume {
   std::string name;
@@ -219,6 +219,19 @@ struct RestoreVolume {
       field_list(field(1, "Name", &RestoreVolume::name), field(2, "From", &RestoreVolume::from),
                  field(3, "To", &RestoreVolume::to));
   bool operator==(const RestoreVolume&) const = default;
+};
+
+// After a restore: the board that has joined under the name of a lost node gets that name and its
+// labels. The result's ID is that of its node. Errors: kNotFound if there is no such board.
+struct ReplaceLostNode {
+  NodeId lost;
+  std::string name;  // these two are those of the backup
+  Labels labels;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Lost", &ReplaceLostNode::lost), field(2, "Name", &ReplaceLostNode::name),
+                 field(3, "Labels", &ReplaceLostNode::labels));
+  bool operator==(const ReplaceLostNode&) const = default;
 };
 
 // Clears Cluster::is_restoring.
@@ -341,14 +354,15 @@ using LaterCommands =
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, CreateSample>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode,
+                 CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode>;
 #endif
 
 using Command =

@@ -383,7 +383,8 @@ Result<CommandResult> execute(const Command& command, state::Draft& draft,
   };
   return dispatch(create_single_service, update_service, remove_service, submit_release,
                   roll_back_stack, stop_stack, run_one_off, move_volume, promote_volume,
-                  update_volume, restore_volume, update_alerts, update_site, rebalance_service);
+                  update_volume, restore_volume, replace_lost_node, update_alerts, update_site,
+                  rebalance_service);
 }
 
 }  // namespace es::orchestrator

@@ -1,9 +1,12 @@
 #include "services/client/backup/restorer.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/model/manager_policy.h"
 #include "core/model/unlock_key.h"
 #include "core/state/change.h"
 #include "core/state/draft.h"
@@ -19,6 +22,8 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/unlock_key.h"
 #include "services/client/progress/wait.h"
+#include "services/shared/json/time_text.h"
+#include "services/shared/json/write.h"
 #include "services/shared/schema/restore.h"
 
 namespace es::client::backup {
@@ -28,6 +33,9 @@ namespace {
 constexpr const char* kRestoreTarget = "/edgeswarm/v1/restore";
 // For a node to report to the leader. Above node::kVolumeListTimeout.
 constexpr Duration kReportTimeout = seconds(30);
+
+// The clock of the machine that has made the backup may have been this far ahead.
+constexpr Duration kMaxBackupClockLead = minutes(1);
 
 Error board_is_member() {
   return precondition(
@@ -51,12 +59,24 @@ Result<std::string> state_with_identity(state::Tables tables, const BackupReader
 }
 
 // Returns nothing if the board is in no cluster.
-Result<std::optional<schema::RestoreProgress>> unfinished_restore(EngineClient engine) {
+Result<std::optional<schema::RestoreProgress>> earlier_restore(EngineClient engine) {
   ES_TRY(const Json info, engine.get("/info"));
   if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return {std::nullopt};
   const auto status = read_as<schema::RestoreProgress>(engine.get(kRestoreTarget));
-  if (!status.ok() || !status->is_in_progress) return board_is_member();
+  if (!status.ok() || (!status->is_in_progress && status->backup.empty())) return board_is_member();
   return {*status};
+}
+
+// Some programs delete data that seems to be from the future, as VictoriaMetrics 1.145 does.
+Status check_clock(EngineClient engine, WallTime backup_time) {
+  ES_TRY(const Json info, engine.get("/info"));
+  const Result<WallTime> now = json::parse_rfc3339(text_at(info, "/SystemTime"));
+  if (!now.ok() || *now + kMaxBackupClockLead >= backup_time) return {};
+  const auto text = [](WallTime time) { return json::rfc3339(time).substr(0, 19) + "Z"; };
+  return precondition("the board's clock shows " + text(*now) + ", but the backup is of " +
+                      text(backup_time) +
+                      ", and some programs delete data from the future; set the clock there with "
+                      "`sudo date -s 'YYYY-MM-DD HH:MM'`, or add --ignore-clock if it is right");
 }
 
 Result<bool> is_locked(EngineClient engine) {
@@ -79,19 +99,27 @@ struct ListedVolume {
 class Restorer {
  public:
   Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
-           const state::Tables& tables, BackupReader& file)
+           const state::Tables& tables, BackupReader& file, bool has_finished)
       : console_(console),
         endpoint_(endpoint),
         options_(options),
         tables_(tables),
         catalog_(tables),
-        file_(file) {}
+        file_(file),
+        has_finished_(has_finished) {}
 
   Status send_state(const std::string& state) const;
-  Status restore_part(const ListedPart& listed);
-  Status finish(const Cluster& cluster);
+  Status run();
 
  private:
+  Status replace_lost_nodes();
+  void advise_role(const Node& old, const Json& node) const;
+  Status restore_part(const ListedPart& listed);
+  Status finish(const Cluster& cluster);
+  Status report_waiting() const;
+  Result<schema::RestorePlan> plan_volume(const ListedVolume& volume);
+  Status measure_volumes(NodeId node);
+  void note_waiting(const ListedVolume& volume, const std::string& reason);
   // Each request has its own connection, because the daemon closes one that is idle.
   EngineClient engine() const { return EngineClient(endpoint_); }
   void say(const std::string& text) const { console_.out(paragraph(console_, text)); }
@@ -115,7 +143,12 @@ class Restorer {
   const state::Tables& tables_;        // of the backup
   const state::ImageCatalog catalog_;  // likewise
   BackupReader& file_;
-  Status read_;  // of the file
+  const bool has_finished_;    // an earlier run has, so only the volumes that wait are left
+  Status read_;                // of the file
+  std::set<NodeId> replaced_;  // the nodes of the backup whose names new boards have
+  std::map<NodeId, std::map<std::string, int64_t>> size_bytes_;  // of the volumes of lost nodes
+  std::set<std::string> awaited_boards_;                         // those whose volumes wait
+  bool has_found_work_ = false;
   bool has_waited_ = false;
   std::vector<std::string> survivors_;  // the volumes of the current group that a board still has
 };
@@ -145,7 +178,7 @@ Result<http::Response> Restorer::upload(http::ClientRequest request, layers::Byt
 
 // A board that comes later still keeps its volumes, but their tasks then wait for the user.
 Status Restorer::await_survivors() {
-  if (std::exchange(has_waited_, true)) return {};
+  if (std::exchange(has_waited_, true) || has_finished_) return {};
   say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
   for (Polling poll(options_.survivor_timeout + kReportTimeout); poll.next();) {
     ES_TRY(const auto status, read_as<schema::RestoreProgress>(engine().get(kRestoreTarget)));
@@ -178,6 +211,7 @@ Status Restorer::import_volume(const ListedVolume& volume, const std::string& na
 
 // The cluster works without this copy, so a card without room for it does not stop the restore.
 Status Restorer::import_beside(const ListedVolume& volume, const std::string& reason) {
+  if (has_finished_) return {};
   const std::string name = volume.other_name(".restored-");
   const Status imported = import_volume(volume, name, "", volume.saved.name);
   if (imported.ok() || imported.error().code == Errc::kConflict)
@@ -189,14 +223,84 @@ Status Restorer::import_beside(const ListedVolume& volume, const std::string& re
   return {};
 }
 
+// A name may get the labels of a board, but never its role.
+void Restorer::advise_role(const Node& old, const Json& node) const {
+  const std::string& name = old.description.hostname;
+  const bool is_candidate =
+      text_at(node, (std::string("/Spec/Labels/") + kManagerCandidateLabel).c_str()) == "true";
+  if (text_at(node, "/Spec/Role") == "manager" || is_candidate) return;
+  if (is_manager_candidate(old.spec.labels))
+    say("The old " + name + " could become a manager. If you trust the new one, run " +
+        "`edgeswarm node update --label-add " + kManagerCandidateLabel + "=true " + name + "`.");
+  else if (old.spec.role == NodeRole::kManager)
+    say("The old " + name + " was a manager. If you trust the new one, run " +
+        "`edgeswarm node promote " + name + "`.");
+}
+
+Status Restorer::replace_lost_nodes() {
+  ES_TRY(const Json info, engine().get("/info"));
+  for (const auto& [id, old] : tables_.rows<Node>()) {
+    const std::string& name = old->description.hostname;
+    const auto replaced = engine().post(kRestoreTarget + ("/nodes/" + id.to_string()),
+                                        json::write(schema::LostNode{name, old->spec.labels}));
+    if (!replaced.ok() && replaced.error().code == Errc::kNotFound) continue;
+    ES_CHECK(replaced);
+    replaced_.insert(id);
+    const std::string new_id = text_at(*replaced, "/ID");
+    if (new_id == text_at(info, "/Swarm/NodeID")) continue;
+    has_found_work_ = true;
+    say("The new board " + name + " has the name and the labels of the old one.");
+    ES_TRY(const Json node, engine().get("/nodes/" + new_id));
+    advise_role(*old, node);
+    if (const auto lost = engine().get("/nodes/" + id.to_string()); lost.ok())
+      say("If the old one is gone for good, run `edgeswarm node rm " +
+          text_at(*lost, "/Description/Hostname") + "`.");
+  }
+  return {};
+}
+
+Status Restorer::measure_volumes(NodeId node) {
+  std::map<std::string, int64_t>& sizes = size_bytes_[node];
+  for (const ListedPart& listed : file_.parts()) {
+    if (listed.part.node != node || !listed.end.is_sound()) continue;
+    for (const SavedVolume& saved : listed.part.volumes) {
+      ES_TRY(const auto archive, open_volume(file_, listed, saved));
+      for (;;) {
+        ES_TRY(const std::string_view chunk, archive->next());
+        if (chunk.empty()) break;
+        sizes[saved.name] += static_cast<int64_t>(chunk.size());
+      }
+    }
+  }
+  return {};
+}
+
+// Measuring reads the data once more, so it is left out while no volume of the board is needed.
+Result<schema::RestorePlan> Restorer::plan_volume(const ListedVolume& volume) {
+  const Part& part = volume.listed.part;
+  const auto copy = state::copy_on(state::Draft(tables_), volume.saved.name, part.node);
+  const bool is_measured = size_bytes_.contains(part.node);
+  schema::RestoreQuery request{part.node, part.hostname, copy ? copy->created_at : WallTime(), {}};
+  if (is_measured) request.size_bytes = size_bytes_.at(part.node);
+  ES_TRY(const auto plan,
+         read_as<schema::RestorePlan>(engine().post(
+             kRestoreTarget + ("/volumes/" + path_escape(volume.saved.name)) + "/plan",
+             json::write(request))));
+  if (is_measured || plan.is_done) return plan;
+  read_ = measure_volumes(part.node);
+  ES_CHECK(read_);
+  return plan_volume(volume);
+}
+
+void Restorer::note_waiting(const ListedVolume& volume, const std::string& reason) {
+  awaited_boards_.insert(volume.listed.part.hostname);
+  warn(volume.title() + " waits for a board: " + reason);
+}
+
 Status Restorer::restore_volume(const ListedVolume& volume) {
   const Part& part = volume.listed.part;
   if (volume.saved.is_bind) return import_beside(volume, "copy it to its directory yourself");
-  const auto copy = state::copy_on(state::Draft(tables_), volume.saved.name, part.node);
-  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(volume.saved.name)) +
-                             query({{"from", part.node.to_string()},
-                                    {"created", copy ? std::to_string(copy->created_at.ns) : ""}});
-  const auto plan = read_as<schema::RestorePlan>(engine().get(target));
+  const auto plan = plan_volume(volume);
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
   if (!plan.ok()) {
     survivors_.push_back(volume.saved.name);
@@ -204,6 +308,11 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
   }
   if (plan->is_done) {
     say("Restored " + volume.title() + " before.");
+    return {};
+  }
+  has_found_work_ = true;
+  if (!plan->wait_reason.empty()) {
+    note_waiting(volume, plan->wait_reason);
     return {};
   }
   const std::string& node = plan->node;
@@ -221,9 +330,19 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
          "its data is on this node as volume " + name);
     return {};
   }
-  if (!plan->is_imported) ES_CHECK(import_volume(volume, volume.saved.name, node));
+  const Status imported =
+      plan->is_imported ? Status() : import_volume(volume, volume.saved.name, node);
+  // Many small files take more room than their archive.
+  if (!imported.ok() && imported.error().code == Errc::kLimit) {
+    note_waiting(volume, plan->hostname + ": " + imported.error().message);
+    return {};
+  }
+  ES_CHECK(imported);
+  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(volume.saved.name)) +
+                             query({{"from", part.node.to_string()}, {"to", node}});
   for (Polling poll; poll.next();) {
-    const auto bound = engine().post(target + "&to=" + node);
+    const auto bound = engine().post(target);
+
     if (bound.ok()) break;
     if (bound.error().code == Errc::kConflict) {
       say("The restored copy of " + volume.title() + " is not used: " + bound.error().message +
@@ -272,16 +391,17 @@ Status Restorer::restore_part(const ListedPart& listed) {
              : ""));
     return {};
   }
+  if (listed.part.kind == PartKind::kImages && has_finished_) return {};
   if (listed.part.kind == PartKind::kImages)
     return check_restored(listed.part.title(), restore_images(listed));
   survivors_.clear();
   for (const SavedVolume& saved : listed.part.volumes) {
-    ES_CHECK(await_survivors());
     const ListedVolume volume{listed, saved};
     ES_CHECK(check_restored(volume.title(), restore_volume(volume)));
   }
-  if (!survivors_.empty() && std::ssize(survivors_) < std::ranges::count(listed.part.volumes, false,
-                                                                         &SavedVolume::is_bind))
+  if (!has_finished_ && !survivors_.empty() &&
+      std::ssize(survivors_) <
+          std::ranges::count(listed.part.volumes, false, &SavedVolume::is_bind))
     warn(listed.part.title() +
          " are now of different times; for those of the backup, run "
          "`edgeswarm volume restore` with this file and all of them");
@@ -294,18 +414,20 @@ Status Restorer::check_restored(const std::string& title, const Status& restored
   const std::string failure = "cannot restore " + title + ": " + restored.error().message;
   if (!options_.keeps_going) {
     return Error{restored.error().code,
-                 failure + "; no task starts until you run this command again (see --keep-going)"};
+                 failure + (has_finished_ ? "; run this command again (see --keep-going)"
+                                          : "; no task starts until you run this command again "
+                                            "(see --keep-going)")};
   }
   warn(failure);
   return {};
 }
 
 Status Restorer::finish(const Cluster& cluster) {
-  ES_CHECK(await_survivors());
   EngineClient client = engine();
   ES_TRY(const Json finished, client.post(kRestoreTarget + std::string("/finish")));
   for (const Json& warning : value_at(finished, "/Warnings")) warn(text_of(warning));
-  say("Cluster restored. `edgeswarm status` shows what still needs attention.");
+  if (awaited_boards_.empty())
+    say("Cluster restored. `edgeswarm status` shows what still needs attention.");
   warn(
       "nodes that were removed and join tokens that were rotated since the backup are valid "
       "again; remove them with `edgeswarm node rm`, and run `edgeswarm join-token --rotate` for "
@@ -315,11 +437,46 @@ Status Restorer::finish(const Cluster& cluster) {
   return print_unlock_key(console_, client, false);
 }
 
+Status Restorer::report_waiting() const {
+  if (awaited_boards_.empty()) return {};
+  return unavailable(
+      "some volumes wait, and so do their services; the others start. Join new boards "
+      "named " +
+      joined_with({awaited_boards_.begin(), awaited_boards_.end()}, ", ") +
+      ", or any with room (see `edgeswarm join-token worker`), and then run this "
+      "command again");
+}
+
+// The volumes of the boards that have a successor go first, so that no other takes their room.
+Status Restorer::run() {
+  std::vector<const ListedPart*> volumes;
+  for (const ListedPart& listed : file_.parts()) {
+    if (listed.part.kind == PartKind::kVolumes)
+      volumes.push_back(&listed);
+    else
+      ES_CHECK(restore_part(listed));
+  }
+  ES_CHECK(await_survivors());
+  ES_CHECK(replace_lost_nodes());
+  std::ranges::stable_partition(
+      volumes, [&](const ListedPart* listed) { return replaced_.contains(listed->part.node); });
+  for (const ListedPart* listed : volumes) ES_CHECK(restore_part(*listed));
+  if (!has_finished_)
+    ES_CHECK(finish(*tables_.cluster()));
+  else if (!has_found_work_)
+    return precondition(
+        "this board is in a cluster that was restored from this file, and nothing of it waits; to "
+        "go back to its data, use `edgeswarm volume restore`");
+  else if (awaited_boards_.empty())
+    say("No volume waits any more. `edgeswarm status` shows what still needs attention.");
+  return report_waiting();
+}
+
 }  // namespace
 
 Status check_board(const std::string& endpoint) {
   ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
-  if (!is_board_locked) ES_CHECK(unfinished_restore(EngineClient(endpoint)));
+  if (!is_board_locked) ES_CHECK(earlier_restore(EngineClient(endpoint)));
   return {};
 }
 
@@ -334,20 +491,24 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
         !EngineClient(endpoint).post("/swarm/unlock", {{"UnlockKey", format_unlock_key(key)}}).ok())
       return board_is_member();
   }
-  ES_TRY(const auto unfinished, unfinished_restore(EngineClient(endpoint)));
-  Restorer restorer(console, endpoint, options, tables, file);
-  if (!unfinished) {
+  ES_TRY(const auto earlier, earlier_restore(EngineClient(endpoint)));
+  const bool has_finished = earlier && !earlier->is_in_progress;
+  if (earlier && earlier->backup != identity_of(file)) {
+    return has_finished ? board_is_member()
+                        : precondition(
+                              "this board has begun to restore another backup; run the command "
+                              "with that file, or begin again after `edgeswarm leave --force`");
+  }
+  if (!options.ignores_clock)
+    ES_CHECK(check_clock(EngineClient(endpoint), file.parts().front().part.read_at));
+  Restorer restorer(console, endpoint, options, tables, file, has_finished);
+  if (!earlier) {
     ES_TRY(const std::string state, state_with_identity(tables, file));
     ES_CHECK(restorer.send_state(state));
-  } else if (unfinished->backup == identity_of(file)) {
+  } else if (!has_finished) {
     console.out("Continuing the restore that has not finished.\n");
-  } else {
-    return precondition(
-        "this board has begun to restore another backup; run the command with that file, "
-        "or begin again after `edgeswarm leave --force`");
   }
-  for (const ListedPart& listed : file.parts()) ES_CHECK(restorer.restore_part(listed));
-  return restorer.finish(*tables.cluster());
+  return restorer.run();
 }
 
 }  // namespace es::client::backup

@@ -17,14 +17,17 @@ struct RestoreOptions {
   std::string data_path;
   Duration survivor_timeout = kSurvivorTimeout;
   bool keeps_going = false;  // finishes even if an image or a volume cannot be restored
+  bool ignores_clock =
+      false;  // restores even if the board's clock is before the time of the backup
 };
 
-// Errors: kPrecondition if the board is in a cluster, unless it is locked or its restore has not
-// finished; those of a request.
+// Errors: kPrecondition if the board is in a cluster, unless it is locked or that was restored
+// from a backup; those of a request.
 Status check_board(const std::string& endpoint);
 
 // `file` is verified. After an error, the same call continues the restore. Errors: those of
-// check_board(), `file` and the requests.
+// check_board(), `file` and the requests; kPrecondition for the clock; kUnavailable if a volume waits
+// for a board, after the cluster has begun to run the other services.
 Status restore_cluster(const Console& console, const std::string& endpoint,
                        const RestoreOptions& options, BackupReader& file);
 

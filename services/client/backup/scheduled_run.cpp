@@ -8,6 +8,7 @@
 #include "core/wire/codec.h"
 #include "platform/linux/os/message_socket.h"
 #include "services/client/backup/backup_source.h"
+#include "services/client/backup/read_ahead.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/exit_code.h"
 #include "services/client/engine/upgrade.h"
@@ -24,40 +25,6 @@ constexpr size_t kMaxRunTextBytes = 1'000;
 // The new file is read in its order, so few requests suffice. Of the base, only small parts are read.
 constexpr size_t kNewFileReadAheadBytes = 4 << 20;
 constexpr size_t kBaseReadAheadBytes = 4 << 10;
-
-// A file as the node reads it from its disk; a ReadAt.
-class StoredFileReader {
- public:
-  StoredFileReader(const os::MessageSocket& node, bool is_base) : node_(node), is_base_(is_base) {}
-
-  Result<std::string> operator()(uint64_t offset, size_t size_bytes) {
-    if (offset < offset_ || offset - offset_ > bytes_.size()) {
-      bytes_.clear();
-      offset_ = offset;
-    }
-    if (offset + size_bytes > offset_ + bytes_.size()) {
-      bytes_.erase(0, static_cast<size_t>(offset - std::exchange(offset_, offset)));
-      ES_CHECK(fill(size_bytes + (is_base_ ? kBaseReadAheadBytes : kNewFileReadAheadBytes)));
-    }
-    return bytes_.substr(static_cast<size_t>(offset - offset_), size_bytes);
-  }
-
- private:
-  Status fill(size_t size_bytes) {
-    ES_CHECK(node_.send(wire::encode<wire::BackupRequest>(
-        wire::BackupRead{is_base_, offset_ + bytes_.size(), size_bytes - bytes_.size()})));
-    for (;;) {
-      ES_TRY(const std::string chunk, node_.receive());
-      if (chunk.empty()) return {};
-      if ((bytes_ += chunk).size() > size_bytes) return corrupt("the node has sent too much");
-    }
-  }
-
-  const os::MessageSocket& node_;
-  const bool is_base_;
-  uint64_t offset_ = 0;  // of `bytes_`
-  std::string bytes_;
-};
 
 // Returns BackupFile::gaps, with at most six digits.
 uint32_t gaps_number(const std::vector<ListedPart>& parts) {
@@ -99,8 +66,11 @@ class ScheduledRun {
 
   // The node must not choose the cost, which would be memory of a manager.
   Result<std::shared_ptr<BackupReader>> open_stored(bool is_base) const {
-    ES_TRY(auto records,
-           SealedReader::open(StoredFileReader(node_, is_base), order_.passphrase, kKeyCost));
+    const auto request = [is_base](uint64_t offset, uint64_t size_bytes) {
+      return wire::encode<wire::BackupRequest>(wire::BackupRead{is_base, offset, size_bytes});
+    };
+    const ReadAhead file(node_, request, is_base ? kBaseReadAheadBytes : kNewFileReadAheadBytes);
+    ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost));
     return std::make_shared<BackupReader>(std::move(records));
   }
 

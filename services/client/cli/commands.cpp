@@ -39,6 +39,8 @@ constexpr std::array kCommands{
             "Write one volume of a backup as an archive", backup_extract, false},
     Command{"backup inspect", "", "[OPTIONS] FILE|-", "Verify a backup, and list its contents",
             backup_inspect, false},
+    Command{"backup ls", "backup list", "[OPTIONS]", "List the files of the scheduled backups",
+            backup_ls},
     Command{"backup run", "", "[OPTIONS]", "Make a backup of the schedule now", backup_run},
     Command{"backup schedule", "", "[OPTIONS] [CRON|none]",
             "Set, show or remove the schedule of backups", backup_schedule},

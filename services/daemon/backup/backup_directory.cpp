@@ -89,12 +89,38 @@ Status BackupDirectory::check_disk(const std::string& data_dir) const {
   return {};
 }
 
-Status BackupDirectory::create(const std::string& data_dir) {
+Status BackupDirectory::open_directory() {
   const std::string& path = destination_.spec.directory;
   directory_ = os::FileHandle(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!directory_ && errno == ENOENT)
     return precondition(path + " does not exist; connect and mount its disk, or create it there");
-  if (!directory_) return os::os_error("cannot open " + path);
+  return directory_ ? Status() : os::os_error("cannot open " + path);
+}
+
+Result<std::vector<wire::StoredBackup>> BackupDirectory::stored_files() {
+  ES_CHECK(open_directory());
+  ES_TRY(const std::vector<BackupFile> files, list());
+  std::vector<wire::StoredBackup> stored;
+  for (const BackupFile& file : files) stored.push_back({prefix_ + file.name(), file.size_bytes});
+  return stored;
+}
+
+Result<os::FileHandle> BackupDirectory::open_at(const wire::StoredBackupRead& request) {
+  const std::string& name = request.name;
+  const auto parsed = name.starts_with(prefix_)
+                          ? BackupFile::parse(std::string_view(name).substr(prefix_.size()))
+                          : std::nullopt;
+  if (!parsed || name.find('/') != name.npos) return not_found("it is no backup of this cluster");
+  ES_CHECK(open_directory());
+  os::FileHandle file(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (!file || lseek(file.get(), static_cast<off_t>(request.offset), SEEK_SET) < 0)
+    return os::os_error("cannot read " + name);
+  return file;
+}
+
+Status BackupDirectory::create(const std::string& data_dir) {
+  const std::string& path = destination_.spec.directory;
+  ES_CHECK(open_directory());
   ES_CHECK(check_disk(data_dir));
   ES_CHECK(remove(partial_name_));  // a power cut may have left it
   file_ = os::FileHandle(

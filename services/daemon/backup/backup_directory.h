@@ -23,6 +23,11 @@ class BackupDirectory {
   BackupDirectory(const BackupDirectory&) = delete;
   BackupDirectory& operator=(const BackupDirectory&) = delete;
 
+  // These two only read, and need no other call. Errors: kPrecondition if the directory is missing;
+  // kNotFound for a name that is not in the list; kIo.
+  Result<std::vector<wire::StoredBackup>> stored_files();
+  Result<os::FileHandle> open_at(const wire::StoredBackupRead& request);
+
   // Call these in their order, and none after an error. Errors of all: kIo.
 
   // Creates the new file. `data_dir` is that of the daemon. Errors: also kPrecondition if the
@@ -41,6 +46,7 @@ class BackupDirectory {
   Result<std::string> keep(const wire::BackupKeep& request);
 
  private:
+  Status open_directory();
   Status check_disk(const std::string& data_dir) const;
   // Returns the oldest file first.
   Result<std::vector<BackupFile>> list() const;

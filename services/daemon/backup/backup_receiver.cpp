@@ -16,8 +16,13 @@ namespace {
 
 static_assert(layers::kMaxChunkBytes <= os::kMaxSocketMessageBytes);
 
+constexpr size_t kFilesPerMessage = 100;
+// A client is silent while it asks the cluster, or imports from its read-ahead.
+constexpr Duration kReaderTimeout = minutes(10);
+
+template <class Read>
 Status send_stored(const os::MessageSocket& manager, BackupDirectory& directory,
-                   const wire::BackupRead& request) {
+                   const Read& request) {
   ES_TRY(os::FileHandle file, directory.open_at(request));
   for (layers::FilePart stored(std::move(file), request.size_bytes);;) {
     ES_TRY(const std::string_view chunk, stored.next());
@@ -49,11 +54,41 @@ Result<std::string> receive_backup(const os::MessageSocket& manager,
   }
 }
 
+// It ends with an error when the client has closed the stream.
+Status serve_reader(const os::MessageSocket& client, const wire::BackupDestination& destination) {
+  BackupDirectory directory(destination, nullptr);
+  ES_TRY(const std::vector<wire::StoredBackup> files, directory.stored_files());
+  wire::StoredBackups part;
+  for (const wire::StoredBackup& file : files) {
+    part.files.push_back(file);
+    if (part.files.size() == kFilesPerMessage || &file == &files.back())
+      ES_CHECK(client.send(wire::encode(std::exchange(part, {}))));
+  }
+  ES_CHECK(client.send(wire::encode(part)));
+  for (;;) {
+    ES_TRY(const std::string message, client.receive());
+    ES_TRY(const auto request, wire::decode<wire::StoredBackupRead>(message));
+    ES_CHECK(send_stored(client, directory, request));
+  }
+}
+
 }  // namespace
 
 Result<os::FileHandle> BackupReceiver::accept(const wire::BackupDestination& destination) {
   ES_CHECK(check_backup_spec(destination.spec));
   ES_TRY(os::SocketPair pair, os::socket_pair());
+  if (destination.is_reading) {
+    readers_.start(
+        [destination,
+         shared = std::make_shared<os::FileHandle>(std::move(pair.near))](const loop::Job& job) {
+          const os::FileHandle socket = std::move(*shared);
+          const os::MessageSocket client({socket.get(), kReaderTimeout, &job.cancellation()});
+          client.send_error(serve_reader(client, destination).error());
+          return Status();
+        },
+        [](const Status&) {});
+    return std::move(pair.far);
+  }
   jobs_.cancel(transfer_);
   transfer_ = jobs_.start(
       [this, destination, data_dir = node_.settings.data_dir,

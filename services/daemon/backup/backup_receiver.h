@@ -13,7 +13,7 @@ class BackupReceiver {
   // `resources` outlives this object.
   explicit BackupReceiver(const Resources& resources) : node_(resources) {}
 
-  // Returns the socket for the stream. It ends an earlier stream, whose manager has probably lost
+  // Returns the socket for the stream. One that writes ends an earlier such stream, whose manager has probably lost
   // its lead. Errors: kInvalid, kIo.
   Result<os::FileHandle> accept(const wire::BackupDestination& destination);
 
@@ -23,6 +23,7 @@ class BackupReceiver {
   // One thread of its own: two transfers never share the file, and a disk that hangs delays nothing
   // else.
   loop::Jobs jobs_{node_.post, 1};
+  loop::Jobs readers_{node_.post, 2};  // for `backup ls` and `volume restore`
 };
 
 }  // namespace es::daemon

@@ -1,10 +1,12 @@
 #pragma once
 // The steps of `edgeswarm restore` (docs/decisions/0056-backup-and-restore.md).
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/model/meta.h"
 #include "services/shared/schema/schema.h"
 
 namespace es::schema {
@@ -27,16 +29,40 @@ struct RestoreProgress {
                  field(6, "Backup", &RestoreProgress::backup));
 };
 
-// GET /restore/volumes/{name}
+// POST /restore/volumes/{name}/plan has this body.
+struct RestoreQuery {
+  NodeId from;                                // the node that had the volume
+  std::string from_name;                      // in the backup
+  WallTime created_at;                        // of the volume in the backup
+  std::map<std::string, int64_t> size_bytes;  // of that node's volumes, by their names
+
+  static constexpr auto kFields = field_list(field(1, "From", &RestoreQuery::from),
+                                             field(2, "FromName", &RestoreQuery::from_name),
+                                             field(3, "CreatedAt", &RestoreQuery::created_at),
+                                             field(4, "Sizes", &RestoreQuery::size_bytes));
+};
+
+// The response to that.
 struct RestorePlan {
   std::string node;          // the ID of the node that gets the data; empty if none can take it
   bool is_imported = false;  // an interrupted restore has brought the data there
   std::string hostname;
-  bool is_done = false;  // an interrupted restore has also bound it
+  bool is_done = false;          // an interrupted restore has also bound it
+  std::string wait_reason = {};  // why no node can take the data now; empty if one can
 
   static constexpr auto kFields = field_list(
       field(1, "Node", &RestorePlan::node), field(2, "Imported", &RestorePlan::is_imported),
-      field(3, "Hostname", &RestorePlan::hostname), field(4, "Done", &RestorePlan::is_done));
+      field(3, "Hostname", &RestorePlan::hostname), field(4, "Done", &RestorePlan::is_done),
+      field(5, "WaitReason", &RestorePlan::wait_reason));
+};
+
+// The body of POST /restore/nodes/{id}: a node as the backup has it.
+struct LostNode {
+  std::string name;
+  Labels labels;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &LostNode::name), field(2, "Labels", &LostNode::labels));
 };
 
 }  // namespace es::schema

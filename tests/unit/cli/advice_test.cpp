@@ -67,7 +67,7 @@ TEST_CASE("a habit from another program leads to the command that does the same"
            {"volume failover --off db", "volume update --failover"},
            {"backup site.backup", "backup create FILE"},
            {"backup --volumes site.backup", "backup create FILE"},
-           {"backup ls", "backup schedule"},
+           {"backup status", "backup schedule"},
            {"backup verify site.backup", "backup inspect FILE"},
            // Compose
            {"compose up -d", "stack deploy -c FILE STACK"},

@@ -5,8 +5,10 @@
 #include <doctest.h>
 
 #include "core/allocator/address_pool.h"
+#include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/commands/restore.h"
+#include "core/orchestrator/node_names.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/placement/volume_constraint.h"
 #include "core/state/new_task.h"
@@ -18,7 +20,7 @@ namespace {
 
 // In the backup, slot 1 of `db` runs on `old`, with the volume `data`. `fresh` is the new manager.
 struct RestoredTables {
-  static constexpr NodeId kOld{{1, 1}}, kOther{{1, 2}}, kFresh{{1, 3}};
+  static constexpr NodeId kOld{{1, 1}}, kOther{{1, 2}}, kFresh{{1, 3}}, kNew{{1, 4}};
   static constexpr WallTime kCreated{100};
 
   explicit RestoredTables(bool has_volume, uint64_t replicas = 1) {
@@ -37,6 +39,7 @@ struct RestoredTables {
       Node node;
       node.id = id;
       node.description.hostname = name;
+      node.description.resources.cpu_nano = 1'000'000'000;
       if (id == kFresh) node.manager = ManagerInfo{7};
       add_unconfirmed_node(draft, node);
     }
@@ -78,9 +81,28 @@ struct RestoredTables {
       text += constraint.allows(node->id) ? node->description.hostname : "";
     return text;
   }
+  // The volume has 20 MB. A disk has 100 MB, of which `available_mb` are free; by default, all.
+  Result<RestoreTarget> target(const std::map<NodeId, int64_t>& available_mb = {}) const {
+    RestoreRequest request{"data", kOld, "old", kFresh, {{"data", 20'000'000}}};
+    for (const auto& node : draft.nodes()) {
+      const int64_t free_mb = available_mb.contains(node->id) ? available_mb.at(node->id) : 100;
+      request.disks[node->id] = {100'000'000, free_mb * 1'000'000};
+    }
+    return restore_target(draft, request);
+  }
+  // A new board joins under the name of the lost one.
+  void join_as_old(NodeId id) {
+    Node node;
+    node.id = id;
+    node.meta.created_at = WallTime{2'000};
+    node.description.hostname = "old";
+    REQUIRE(check_name_is_free(draft, node).ok());
+    claim_name(draft, node);
+    draft.put(node);
+  }
   void restore_data_to_fresh() {
     report(kFresh, {});
-    REQUIRE((restore_target(draft, "data", kOld, kFresh).value_or({}) == kFresh));
+    REQUIRE((target().value_or({}).node == kFresh));
     CHECK(restore_volume({"data", kOld, kFresh}, draft).error().code == Errc::kNotFound);
     record_inventory(draft, kFresh, {{"data", WallTime{900}}}, prng);
     REQUIRE(restore_volume({"data", kOld, kFresh}, draft).ok());
@@ -167,8 +189,7 @@ TEST_CASE("a volume that is where the backup has it keeps its task, and is not r
   restored.report(RT::kOld, {later}, {{"data", RT::kCreated}});
   CHECK(restored.should_run(later));
   CHECK(restored.placement() == "old");
-  CHECK(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).error().message ==
-        "that board still has it");
+  CHECK(restored.target().error().message == "that board still has it");
 }
 
 TEST_CASE("a volume that has another owner than in the backup makes its task wait") {
@@ -197,7 +218,7 @@ TEST_CASE("a volume that has another owner than in the backup makes its task wai
                 "; other has a copy that may be newer; to use that one, and lose what only the "
                 "first has, run `edgeswarm volume "
                 "abandon data --node old`");
-      CHECK_FALSE(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).ok());
+      CHECK_FALSE(restored.target().ok());
       const bool keeps_old = old == Old::kHasOne && is_old_first;
       restored.release(keeps_old ? "other" : "old");
       CHECK(restored.placement() == (keeps_old ? "old" : "other"));
@@ -221,7 +242,7 @@ TEST_CASE("a mirror on a surviving board goes before the data in the backup") {
     const wire::VolumeInventory inventory{
         {}, {{VolumeMirrorId{{6, 1}}, "data", is_complete}}, {}, true};
     record_survivor(restored.draft, RT::kOther, {{}, {}, inventory}, restored.prng);
-    const auto target = restore_target(restored.draft, "data", RT::kOld, RT::kFresh);
+    const auto target = restored.target();
     CHECK(target.ok() != is_complete);
     if (is_complete)
       CHECK(target.error().message.starts_with("other has a mirror that may be newer"));
@@ -249,7 +270,54 @@ TEST_CASE("a restore that is interrupted after an import continues with that cop
   RT restored(true);
   restored.report(RT::kFresh, {});
   record_inventory(restored.draft, RT::kFresh, {{"data", WallTime{900}}}, restored.prng);
-  CHECK((restore_target(restored.draft, "data", RT::kOld, RT::kFresh).value_or({}) == RT::kFresh));
+  CHECK((restored.target().value_or({}).node == RT::kFresh));
+}
+
+TEST_CASE("a volume goes to the board with its old name, to another with room, or waits") {
+  RT restored(true);
+  restored.report(RT::kFresh, {});
+  CHECK((restored.target()->node == RT::kFresh));
+  CHECK(restored.target({{RT::kFresh, 29}})->wait_reason == "fresh has no room for 20MB");
+  REQUIRE(finish_restore(restored.draft).ok());
+  restored.join_as_old(RT::kNew);
+  CHECK((restored.target()->node == RT::kNew));
+  // That board may be as full as the old one was.
+  CHECK((restored.target({{RT::kNew, 29}})->node == RT::kNew));
+  CHECK((restored.target({{RT::kNew, 21}})->node == RT::kFresh));
+}
+
+TEST_CASE("a volume waits for a board on which its service may run") {
+  RT restored(true);
+  restored.report(RT::kFresh, {});
+  restored.service.spec.task.own().placement.constraints = {"node.labels.disk==ssd"};
+  restored.draft.put(restored.service);
+  CHECK(restored.target()->node.empty());
+  CHECK(restored.target()->wait_reason == "fresh does not meet the constraints of service db");
+}
+
+TEST_CASE("a name brings the labels of a lost board, but not its place among the managers") {
+  RT restored(true);
+  const ReplaceLostNode command{
+      RT::kOld, "old", {{"disk", "ssd"}, {kManagerCandidateLabel, "true"}}};
+  CHECK(replace_lost_node(command, restored.draft).error().code == Errc::kNotFound);
+  restored.join_as_old(RT::kNew);
+  CHECK(restored.draft.node(RT::kNew)->description.hostname != "old");
+  SUBCASE("one board has it") {
+    REQUIRE(replace_lost_node(command, restored.draft).ok());
+    const Node& node = *restored.draft.node(RT::kNew);
+    CHECK(node.description.hostname == "old");
+    CHECK((node.spec.labels == Labels{{"disk", "ssd"}}));
+    CHECK((node.spec.role == NodeRole::kWorker));
+    CHECK(restored.draft.node(RT::kOld)->description.hostname != "old");
+  }
+  SUBCASE("two boards claim it") {
+    restored.join_as_old(NodeId{{1, 5}});
+    CHECK_FALSE(replace_lost_node(command, restored.draft).ok());
+  }
+  SUBCASE("the old board has survived") {
+    restored.report(RT::kOld, {});
+    CHECK_FALSE(replace_lost_node(command, restored.draft).ok());
+  }
 }
 
 TEST_CASE("the copy of another replica is no dispute") {
@@ -286,7 +354,7 @@ TEST_CASE("a restore on the board that had a volume uses that volume") {
   RT restored(true);
   restored.report(RT::kFresh, {}, {{"data", RT::kCreated}});
   CHECK(restored.placement() == "fresh");
-  CHECK_FALSE(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).ok());
+  CHECK_FALSE(restored.target().ok());
 }
 
 TEST_CASE("only a restored cluster admits an unknown node, and never a removed one") {

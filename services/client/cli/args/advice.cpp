@@ -96,7 +96,7 @@ constexpr Habit kHabits[] = {
     {"cluster,cluster-info,swarm info,swarm inspect", "info"},
     {"cluster create,cluster init,swarm create", "init"},
     {"get events", "events"},
-    {"backup ls,backup list,backup status", "backup schedule"},
+    {"backup status", "backup schedule"},
     {"backup rm,backup remove,backup delete,backup stop", "backup schedule none"},
     {"backup restore", "restore FILE"},
     {"backup verify,backup check,backup test,backup validate", "backup inspect FILE"},

@@ -133,6 +133,7 @@ Result<int> upgrade_cluster(Call& call);
 Result<int> backup_create(Call& call);
 Result<int> backup_extract(Call& call);
 Result<int> backup_inspect(Call& call);
+Result<int> backup_ls(Call& call);
 Result<int> backup_restore(Call& call);
 Result<int> backup_run(Call& call);
 Result<int> backup_schedule(Call& call);

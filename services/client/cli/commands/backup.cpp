@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "core/base/amount.h"
+#include "core/base/printable.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -10,11 +11,13 @@
 #include "services/client/backup/backup_source.h"
 #include "services/client/backup/restorer.h"
 #include "services/client/backup/saved_volumes.h"
+#include "services/client/backup/scheduled_files.h"
 #include "services/client/backup/summary.h"
 #include "services/client/backup/volume_restore.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/passphrase.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/console/listing.h"
 #include "services/client/console/output_file.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/engine_client.h"
@@ -75,6 +78,13 @@ Result<std::shared_ptr<backup::BackupReader>> open_verified(const Call& call,
   return backup::verify_with_base(from_start(file), path, passphrase.view());
 }
 
+Result<std::shared_ptr<backup::BackupReader>> open_scheduled(const Call& call,
+                                                             const std::string& path,
+                                                             const std::string& key_file) {
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  return backup::verify_scheduled(call.endpoint, path, passphrase.view());
+}
+
 // The result must not outlive `file`. Damaged data is only a warning here, because the user has named it.
 Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::BackupReader& file,
                                                 const std::string& name, const std::string& node) {
@@ -102,7 +112,9 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
 // `words`: the backup, and the volumes.
 Status restore_from_backup(const Call& call, const std::vector<std::string>& words,
                            const std::string& key_file, const std::string& node) {
-  ES_TRY(const auto file, open_verified(call, words[0], key_file));
+  const bool is_remote = backup::is_scheduled_name(words[0]) && !os::exists(words[0]);
+  ES_TRY(const auto file, is_remote ? open_scheduled(call, words[0], key_file)
+                                    : open_verified(call, words[0], key_file));
   std::vector<backup::RestoreSource> sources;
   for (size_t i = 1; i < words.size(); ++i) {
     ES_TRY(sources.emplace_back(), find_saved_volume(call.console, *file, words[i], node));
@@ -218,6 +230,27 @@ Result<int> backup_inspect(Call& call) {
   return unavailable("the backup is intact and can be restored, but is incomplete");
 }
 
+Result<int> backup_ls(Call& call) {
+  std::string format;
+  Syntax syntax(call, {"backup ls"});
+  declare_format(syntax, format);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const std::vector<wire::StoredBackup> files, backup::list_scheduled(call.endpoint));
+  Listing listing;
+  listing.columns = {{"Name", "FILE"}, {"Size", "SIZE"}};
+  for (const wire::StoredBackup& file : files)
+    listing.rows.push_back({file.name, human_size(file.size_bytes)});
+  // A name that is cut off to fit a table would be of no use.
+  if (!format.empty()) {
+    ES_CHECK(listing.print(call.console, format));
+    return kExitSuccess;
+  }
+  for (const auto& row : listing.rows) call.console.out(one_line(row[0] + "  " + row[1]) + "\n");
+  if (files.empty()) call.console.err("The schedule has made no backup yet.\n");
+  return kExitSuccess;
+}
+
 Result<int> backup_extract(Call& call) {
   std::string key_file;
   std::string node;
@@ -285,6 +318,8 @@ Result<int> backup_restore(Call& call) {
                });
   syntax.flag(options.keeps_going, "keep-going",
               "Finish even if an image or a volume cannot be restored");
+  syntax.flag(options.ignores_clock, "ignore-clock",
+              "Restore although the board's clock is before the time of the backup");
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 

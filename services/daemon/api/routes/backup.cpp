@@ -18,6 +18,8 @@ namespace {
 // As node::kMaxSnapshotBytes.
 constexpr size_t kMaxRestoredStateBytes = 4 * state::kMaxStateBytes;
 
+constexpr Duration kDiskReadingsTimeout = milliseconds(1'400);  // as for `status`
+
 // Sends a body that may exceed what a connection queues.
 void send_in_chunks(const http::Responder& responder, std::string bytes) {
   const auto send_more = [responder, all = std::make_shared<const std::string>(std::move(bytes)),
@@ -115,26 +117,50 @@ NodeId node_parameter(const Call& call, std::string_view name) {
   return NodeId::parse(call.query(name)).value_or(NodeId());
 }
 
-void plan_restored_volume(const CallPtr& call) {
-  const state::Tables& tables = *call->cluster.tables();
-  const auto old =
-      state::copy_on(state::Draft(tables), call->argument(0), node_parameter(*call, "from"));
-  // The copy of the backup, which ?created= names, may be the result of an earlier restore.
+Result<schema::RestorePlan> restore_plan(const state::Tables& tables,
+                                         const orchestrator::RestoreRequest& request,
+                                         WallTime created_at) {
+  const state::Draft draft(tables);
+  const auto old = state::copy_on(draft, request.name, request.from);
+  // The copy of the backup may be the result of an earlier restore.
   const auto is_restored = [&](const auto& one) {
     return one->replaced_created_at != WallTime{} && (!old || one == old) &&
-           std::to_string(one->created_at.ns) != call->query("created");
+           one->created_at != created_at;
   };
-  if (std::ranges::any_of(tables.copies_named(call->argument(0)), is_restored))
-    return call->reply(json::write(schema::RestorePlan{{}, true, {}, true}));
-  ES_REPLY_TRY(
-      const NodeId target, call,
-      orchestrator::restore_target(state::Draft(tables), call->argument(0),
-                                   node_parameter(*call, "from"), call->membership.status().node));
-  const auto node = tables.node(target);
-  const auto copy = state::copy_on(state::Draft(tables), call->argument(0), target);
-  call->reply(json::write(schema::RestorePlan{
-      node ? target.to_string() : "", copy && copy->state == CopyState::kUnbound && copy->exists(),
-      node ? node->description.hostname : ""}));
+  if (std::ranges::any_of(tables.copies_named(request.name), is_restored))
+    return schema::RestorePlan{{}, true, {}, true};
+  ES_TRY(const orchestrator::RestoreTarget target, orchestrator::restore_target(draft, request));
+  const auto node = tables.node(target.node);
+  const auto copy = state::copy_on(draft, request.name, target.node);
+  return schema::RestorePlan{node ? target.node.to_string() : "",
+                             copy && copy->state == CopyState::kUnbound && copy->exists(),
+                             node ? node->description.hostname : "", false, target.wait_reason};
+}
+
+void plan_restored_volume(const CallPtr& call) {
+  ES_REPLY_TRY(const auto query, call, call->body_as<schema::RestoreQuery>());
+  const auto plan = [call, query](wire::ReadingsByNode readings) {
+    const state::Tables* const tables = call->cluster.tables();
+    if (tables == nullptr) return call->fail(unavailable("this node is no longer a manager"));
+    orchestrator::RestoreRequest request{call->argument(0), query.from, query.from_name,
+                                         call->membership.status().node, query.size_bytes};
+    readings[request.manager] = call->host.readings(false);
+    for (const auto& [id, one] : readings)
+      request.disks[id] =
+          one.volumes_disk.value_or(one.data_disk.value_or(wire::DiskReadings())).space();
+    ES_REPLY_TRY(const auto made, call, restore_plan(*tables, request, query.created_at));
+    call->reply(json::write(made));
+  };
+  call->cluster.collect_readings(false, kDiskReadingsTimeout,
+                                 Call::then<wire::ReadingsByNode>(call, plan));
+}
+
+void replace_lost_node(const CallPtr& call) {
+  ES_REPLY_TRY(const auto lost, call, call->body_as<schema::LostNode>());
+  submit_then(call,
+              orchestrator::ReplaceLostNode{NodeId::parse(call->argument(0)).value_or(NodeId()),
+                                            lost.name, lost.labels},
+              [call](const auto& result) { call->reply({{"ID", result.id}}); });
 }
 
 void bind_restored_volume(const CallPtr& call) {
@@ -151,7 +177,9 @@ constexpr std::array kBackupRoutes{
     Route{"POST", "/edgeswarm/v1/nodes/{}/backup-stream", Access::kManager, open_backup_stream},
     Route{"POST", "/edgeswarm/v1/restore", Access::kAnyNode, refuse_empty_restore, upload_state},
     Route{"GET", "/edgeswarm/v1/restore", Access::kLinearizable, show_restore},
-    Route{"GET", "/edgeswarm/v1/restore/volumes/{}", Access::kLinearizable, plan_restored_volume},
+    Route{"POST", "/edgeswarm/v1/restore/nodes/{}", Access::kManager, replace_lost_node},
+    Route{"POST", "/edgeswarm/v1/restore/volumes/{}/plan", Access::kLinearizable,
+          plan_restored_volume},
     Route{"POST", "/edgeswarm/v1/restore/volumes/{}", Access::kManager, bind_restored_volume},
     Route{"POST", "/edgeswarm/v1/restore/finish", Access::kManager, end_restore},
 };

@@ -36,7 +36,8 @@ void run_backup_schedule(const CallPtr& call) {
   submit_for_status(call, orchestrator::RequestBackup{});
 }
 
-// For the process that makes a backup. It can name neither the node nor the directory.
+// For the process that makes a backup; with ?read=1, for a client that reads one. Neither can name the
+// node or the directory.
 void open_destination_stream(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
   const auto cluster = tables.cluster();
@@ -46,8 +47,10 @@ void open_destination_stream(const CallPtr& call) {
     return call->fail(unavailable("the node was removed; set the schedule again"));
   if (call->cluster.liveness(spec.node) == NodeState::kDown)
     return call->fail(unavailable("the node is down; if it was replaced, set the schedule again"));
-  reply_with_stream(call, spec.node, wire::BackupDestination{spec, cluster->id, call->system.now()},
-                    "cannot reach the node: ");
+  reply_with_stream(
+      call, spec.node,
+      wire::BackupDestination{spec, cluster->id, call->system.now(), call->flag("read")},
+      "cannot reach the node: ");
 }
 
 constexpr std::array kBackupScheduleRoutes{
