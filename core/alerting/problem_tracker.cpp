@@ -41,11 +41,13 @@ void copy_texts(const ProblemRecord& from, ProblemRecord& to) {
   to.name = from.name;
   to.cause = from.cause;
   to.command = from.command;
+  to.caused_by = from.caused_by;
 }
 
 // Workers and tasks supply parts of the texts.
 ProblemRecord cleaned(ProblemRecord record) {
   record.name = one_line(shortened(record.name, wire::kMaxProblemTextBytes / 2));
+  record.caused_by = one_line(shortened(record.caused_by, wire::kMaxProblemTextBytes / 2));
   record.cause = one_line(shortened(record.cause, wire::kMaxProblemTextBytes));
   record.command = one_line(shortened(record.command, wire::kMaxProblemTextBytes / 2));
   return record;

@@ -78,6 +78,8 @@ inline constexpr Kind kKinds[] = {
     {"release-waiting", kTables, "a release waits for a board, a registry or a service"},
     {"release-stalled", kTables, "a release keeps a service stopped, or its step takes 10 minutes"},
     {"release-failed", kTables, "a release has failed its trial, and has gone back"},
+    {"release-reapplied", kTables,
+     "a failed release is back, because the old version crashed, too"},
     {"release-mixed", kTables, "a release has failed, and some services stay at its version"},
     {"update-paused", kTables, "an update or a rollback has paused after a failure"},
     {"update-stuck", kTables, "an update or a rollback has not advanced for 10 minutes"},

@@ -57,6 +57,7 @@ struct ProblemRecord {
   std::optional<WallTime> ended_at = {};  // of an event: when it has last happened
   std::vector<Delivery> deliveries = {};  // by ascending receiver
   uint64_t repeats = 0;                   // of an event: how often it has happened again
+  std::string caused_by = {};             // as in a problem of `status`; empty if it has none
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &ProblemRecord::id), field(2, "Level", &ProblemRecord::level),
@@ -65,7 +66,8 @@ struct ProblemRecord {
       field(7, "Command", &ProblemRecord::command), field(8, "BeganAt", &ProblemRecord::began_at),
       field(9, "EndedAt", &ProblemRecord::ended_at),
       field(10, "Deliveries", &ProblemRecord::deliveries),
-      field(11, "NodeID", &ProblemRecord::node), field(12, "Repeats", &ProblemRecord::repeats));
+      field(11, "NodeID", &ProblemRecord::node), field(12, "Repeats", &ProblemRecord::repeats),
+      field(13, "CausedBy", &ProblemRecord::caused_by));
   bool operator==(const ProblemRecord&) const = default;
 };
 

@@ -2,6 +2,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/model/problem_kinds.h"
 #include "services/client/console/human.h"
 #include "services/client/console/table.h"
 #include "services/shared/status/readings.h"
@@ -14,6 +15,7 @@ namespace {
 using schema::Problem;
 
 constexpr size_t kProblemIndent = 9;  // "WARNING" and a gap
+constexpr std::string_view kConsequenceMark = "- ";
 constexpr size_t kMaxNamesOfProblem = 3;
 constexpr size_t kMaxCauseLines = 3;
 constexpr size_t kTableFrameLines = 2;  // an empty line and the header
@@ -38,14 +40,26 @@ struct Entry {
   std::vector<std::string> names;
 };
 
+// The consequences of a lost node follow its entry.
 std::vector<Entry> entries_of(const std::vector<Problem>& problems, bool is_brief) {
-  std::vector<Entry> entries;
+  std::vector<Entry> merged;
   for (const Problem& problem : problems) {
-    const auto same = std::ranges::find_if(entries, [&](const Entry& one) {
-      return is_brief && one.problem.kind == problem.kind && one.problem.cause == problem.cause;
+    const auto same = std::ranges::find_if(merged, [&](const Entry& one) {
+      return is_brief && one.problem.kind == problem.kind && one.problem.cause == problem.cause &&
+             one.problem.caused_by == problem.caused_by;
     });
-    (same == entries.end() ? entries.emplace_back(Entry{problem, {}}) : *same)
+    (same == merged.end() ? merged.emplace_back(Entry{problem, {}}) : *same)
         .names.push_back(problem.name);
+  }
+  std::vector<Entry> entries;
+  for (const Entry& entry : merged) {
+    if (entry.problem.caused_by) continue;
+    entries.push_back(entry);
+    if (problems::source_of(entry.problem.kind) != problems::kLiveness) continue;
+    for (const Entry& other : merged) {
+      if (other.problem.caused_by && std::ranges::count(entry.names, *other.problem.caused_by) > 0)
+        entries.push_back(other);
+    }
   }
   return entries;
 }
@@ -80,7 +94,8 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
   names.resize(names.size() - hidden);
   subject += joined_with(names, ", ");
   if (hidden > 0) subject += " and " + std::to_string(hidden) + " more";
-  const size_t width = columns - kProblemIndent;
+  const size_t indent = kProblemIndent + (problem.caused_by ? kConsequenceMark.size() : 0);
+  const size_t width = columns - indent;
   std::vector<std::string> lines =
       wrap(one_line((problem.name.empty() ? "" : subject + ": ") + problem.cause), width);
   // A command that is cut off would do something else, or nothing.
@@ -92,8 +107,9 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
   for (std::string& line : lines) line = is_brief ? ellipsis(line, width) : line;
   if (problem.cause.find(problem.command) == std::string::npos)
     lines.push_back("> " + one_line(problem.command));
-  return (problem.severity == schema::Severity::kError ? "ERROR    " : "WARNING  ") +
-         joined_with(lines, "\n" + std::string(kProblemIndent, ' ')) + "\n";
+  std::string left = problem.severity == schema::Severity::kError ? "ERROR    " : "WARNING  ";
+  if (problem.caused_by) left = std::string(kProblemIndent, ' ') + std::string(kConsequenceMark);
+  return left + joined_with(lines, "\n" + std::string(indent, ' ')) + "\n";
 }
 
 std::string problems_text(const std::vector<Entry>& entries, size_t columns, size_t rows,
@@ -178,7 +194,9 @@ std::string status_text(const schema::Overview& overview, size_t columns, size_t
   const std::vector<Problem>& problems = *overview.problems;
   columns = std::max<size_t>(columns, 40);
   const std::vector<Entry> entries = entries_of(problems, rows != SIZE_MAX);
-  std::string out = headline(overview, entries.size(), columns);
+  const auto count =
+      std::ranges::count_if(entries, [](const Entry& one) { return !one.problem.caused_by; });
+  std::string out = headline(overview, static_cast<size_t>(count), columns);
   const auto rows_left = [&] { return rows - std::min(rows, line_count(out)); };
   if (!problems.empty()) {
     out += "\n";

@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/volume_mirror.h"
+#include "services/client/console/document.h"
 #include "services/client/doctor/report.h"
 #include "services/client/engine/overview.h"
+#include "services/shared/schema/board_loss.h"
 #include "services/shared/status/clocks.h"
 
 namespace es::client {
@@ -15,9 +18,9 @@ void check_site_managers(Report& report, const schema::Overview& overview) {
   const auto count = std::ranges::count_if(overview.nodes, [](const schema::NodeOverview& node) {
     return node.role != schema::Role::kWorker && node.is_reachable;
   });
-  const char* const remedy = overview.nodes.size() < 3
-                                 ? "add boards with `edgeswarm node add`"
-                                 : "start those that are down, or use `edgeswarm node promote`";
+  const char* const remedy =
+      overview.nodes.size() < 3 ? "add boards; see `edgeswarm node add --help`"
+                                : "start those that are down, or use `edgeswarm node promote NODE`";
   report.add_result("managers",
                     count >= 3 ? ""
                                : "only " + std::to_string(count) +
@@ -27,33 +30,95 @@ void check_site_managers(Report& report, const schema::Overview& overview) {
                     std::to_string(count) + " are reachable");
 }
 
+std::string title_of(const schema::VolumeOverview& volume) {
+  return (volume.name.starts_with('/') ? "directory " : "volume ") + volume.name;
+}
+
+// Host directories and volumes with driver options cannot have one. The notes on the boards name them.
 void check_site_mirrors(Report& report, const schema::Overview& overview) {
   std::vector<std::string> errors;
   size_t count = 0;
   for (const schema::VolumeOverview& volume : overview.volumes) {
-    if (volume.state != CopyState::kBound) continue;
+    if (volume.state != CopyState::kBound || volume.has_options) continue;
     ++count;
-    if (!volume.max_age_s)
-      errors.push_back("volume " + volume.name + " is only on " + volume.node +
-                       "; run `edgeswarm volume update --mirror 5m " + volume.name + "`");
+    const std::string only = "volume " + volume.name + " is only on " + volume.node;
+    if (overview.nodes.size() == 1)
+      errors.push_back(only + "; a mirror needs a second board; see `edgeswarm node add --help`");
+    else if (!volume.max_age_s)
+      errors.push_back(only + "; run `edgeswarm volume update --mirror 5m " + volume.name + "`");
     else if (volume.is_mirror_complete != true)
       errors.push_back("the mirror of volume " + volume.name + " is not complete yet");
   }
-  report.add_results("mirrors", errors,
-                     count == 0 ? "no service has a volume" : "each volume has a mirror");
+  report.add_results(
+      "mirrors", errors,
+      count == 0 ? "no service has a volume that can have one" : "each volume has a mirror");
 }
 
 void check_site_backup(Report& report, const schema::Overview& overview) {
   const std::optional<schema::BackupOverview>& backup = overview.backup;
-  const bool has_data =
-      std::ranges::count(overview.volumes, CopyState::kBound, &schema::VolumeOverview::state) > 0;
-  const char* const error = !backup ? "none is scheduled; see `edgeswarm backup schedule --help`"
-                            : !backup->age_s ? "none has succeeded yet; run `edgeswarm backup run`"
-                            : has_data && !backup->has_volumes
-                                ? "it lacks the volumes; schedule it again without --no-volumes"
-                                : "";
-  report.add_result("backup", error,
-                    !backup ? "" : "to " + backup->directory + " on " + backup->node);
+  std::vector<std::string> too_new;
+  std::vector<std::string> left_out;
+  for (const schema::VolumeOverview& volume : overview.volumes) {
+    if (volume.state != CopyState::kBound || volume.is_in_backup || !backup) continue;
+    const bool is_saved =
+        !volume.has_options || (backup->has_bind_volumes && !volume.name.starts_with('/'));
+    (is_saved ? too_new : left_out).push_back(title_of(volume));
+  }
+  const std::string error =
+      !backup           ? "none is scheduled; see `edgeswarm backup schedule --help`"
+      : !backup->age_s  ? "none has succeeded yet; run `edgeswarm backup run`"
+      : too_new.empty() ? ""
+      : !backup->has_volumes
+          ? "it lacks the volumes; schedule it again without --no-volumes"
+          : "the last one lacks " + joined_with(too_new, ", ") + "; run `edgeswarm backup run`";
+  const std::string place = !backup ? "" : "to " + backup->directory + " on " + backup->node;
+  if (!error.empty() || left_out.empty()) return report.add_result("backup", error, place);
+  report.add_note("backup", place + ", but without " + joined_with(left_out, ", ") +
+                                "; --bind-volumes adds volumes with o=bind, but no host directory");
+}
+
+std::string lost_data_text(const schema::Overview& overview, const schema::VolumeOverview& volume) {
+  const std::string title = title_of(volume);
+  if (volume.is_mirror_complete == true && volume.max_age_s)
+    return title + " loses the writes of up to " + age_text(seconds(*volume.max_age_s));
+  if (volume.is_in_backup && overview.backup->node == volume.node)
+    return title + " goes back to its backup, if the disk with that survives";
+  return title + (volume.is_in_backup ? " goes back to its backup" : " is lost");
+}
+
+void describe_loss(Report& report, const schema::Overview& overview,
+                   const schema::BoardLoss& loss) {
+  std::vector<std::string> effects;
+  for (const auto& [service, reason] : loss.stopped)
+    effects.push_back(service + " stops (" + reason + ")");
+  if (loss.loses_quorum) effects.emplace_back("nothing can be changed or moved");
+  if (overview.backup && overview.backup->node == loss.node)
+    effects.emplace_back("no backup is made");
+  std::vector<std::string> commands;
+  bool has_host_data = !loss.with_anonymous_volumes.empty();
+  for (const schema::VolumeOverview& volume : overview.volumes) {
+    if (volume.state != CopyState::kBound || volume.node != loss.node) continue;
+    effects.push_back(lost_data_text(overview, volume));
+    has_host_data = has_host_data || volume.has_options;
+    if (!volume.has_options && !volume.is_failover_armed)
+      commands.push_back("`edgeswarm volume update --failover 30s " + volume.name + "`");
+  }
+  for (const std::string& service : loss.with_anonymous_volumes)
+    effects.push_back("the anonymous volumes of " + service + " are lost");
+  std::string text =
+      "if " + loss.node + " dies, " +
+      (effects.empty() ? "no service stops, and no data is lost" : joined_with(effects, "; ")) +
+      ".";
+  if (has_host_data) text += " Only a named volume can have a mirror and a failover.";
+  const auto managers = std::ranges::count_if(
+      overview.nodes, [](const auto& node) { return node.role != schema::Role::kWorker; });
+  if (!commands.empty() && managers < 3)
+    text += " With three managers, a failover could keep its services running.";
+  else if (!commands.empty())
+    text += " To keep its services running, run " + joined_with(commands, " and ") +
+            ". The price: a failover drops the newest writes without asking, and a board that is "
+            "cut off from the others stops these services.";
+  report.add_note("board", text);
 }
 
 void check_site_alerts(Report& report, const schema::Overview& overview) {
@@ -93,12 +158,17 @@ Result<int> check_this_site(const Console& console, const std::string& endpoint)
                         : "no manager has a time server, a clock chip or GPS, so the time is wrong "
                           "after a power cut; see `edgeswarm time ls`",
                     "a manager has a source of time");
-  const size_t count = overview.problems->size();
+  const auto count = std::ranges::count_if(
+      *overview.problems, [](const schema::Problem& one) { return !one.caused_by; });
   report.add_result("status",
                     count == 0 ? ""
                                : "`edgeswarm status` shows " + std::to_string(count) +
                                      (count == 1 ? " problem" : " problems"),
                     "no problems");
+  ES_TRY(auto losses, read_as<std::vector<schema::BoardLoss>>(
+                          report.engine.get("/edgeswarm/v1/overview/losses")));
+  std::ranges::sort(losses, {}, &schema::BoardLoss::node);
+  for (const schema::BoardLoss& loss : losses) describe_loss(report, overview, loss);
   return report.print(console) ? kExitSuccess : kExitFailure;
 }
 

@@ -42,6 +42,7 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
     observation.problems.push_back(
         {0, is_error ? wire::RecordLevel::kError : wire::RecordLevel::kWarning, one.kind,
          one.object, one.name, viewpoint + one.cause, one.command, one.node});
+    observation.problems.back().caused_by = one.caused_by.value_or("");
   }
   observation.has_quorum = !overview.stale_s;
   observation.is_hidden = [&overview](const wire::ProblemRecord& record) {

@@ -52,6 +52,7 @@ constexpr AllowedRead kAllowedReads[] = {
     {"/tasks/{}/logs"},
     {"/edgeswarm/v1/overview"},
     {"/edgeswarm/v1/overview/local"},
+    {"/edgeswarm/v1/overview/losses"},
     {"/edgeswarm/v1/history"},
     {"/edgeswarm/v1/readings", kMaxCostlyCalls},
     {"/edgeswarm/v1/readings/{node}/history", kMaxCostlyCalls},

@@ -142,7 +142,7 @@ Json attachments_document(const state::Tables& tables, const Task& task) {
 
 TaskStatus current_status(const Backends& backends, NodeId self, const Task& task) {
   TaskStatus status = latest_status(backends, self, task);
-  if (is_interrupted(status)) status.state = TaskState::kStarting;
+  if (is_starting_again(status)) status.state = TaskState::kStarting;
   return status;
 }
 

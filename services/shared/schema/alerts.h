@@ -16,7 +16,7 @@ struct AlertRequest {
   std::string url;
   std::vector<std::string> headers;  // "Name: value"
   std::string body_template;         // empty: the default body
-  std::string site;  // empty: the name of the site, or as in the other alerts, or the host name
+  std::string site;  // empty: the name of the site, or as in the other alerts, or one from its ID
   std::optional<uint32_t> delay_s;  // for which a problem must last; default: 2 minutes
   std::optional<uint32_t> heartbeat_interval_s;  // the URL gets heartbeats instead of alerts
 
@@ -56,6 +56,7 @@ struct HistoryEntry {
   std::string command;
   WallTime began_at;
   std::optional<WallTime> ended_at;  // of an event: when it has last happened
+  std::optional<std::string> caused_by = {};
 
   // "node pi-2: down"
   std::string text() const { return (name.empty() ? "" : object + " " + name + ": ") + cause; }
@@ -64,14 +65,22 @@ struct HistoryEntry {
       field(1, "Severity", &HistoryEntry::severity), field(2, "Kind", &HistoryEntry::kind),
       field(3, "Object", &HistoryEntry::object), field(4, "Name", &HistoryEntry::name),
       field(5, "Cause", &HistoryEntry::cause), field(6, "Command", &HistoryEntry::command),
-      field(7, "BeganAt", &HistoryEntry::began_at), field(8, "EndedAt", &HistoryEntry::ended_at));
+      field(7, "BeganAt", &HistoryEntry::began_at), field(8, "EndedAt", &HistoryEntry::ended_at),
+      field(9, "CausedBy", &HistoryEntry::caused_by));
 };
 
 inline HistoryEntry history_entry(const wire::ProblemRecord& record) {
   const std::string count =
       record.repeats == 0 ? "" : std::to_string(record.repeats + 1) + " times, the last: ";
-  return {record.level,         record.kind,    record.object,   record.name,
-          count + record.cause, record.command, record.began_at, record.ended_at};
+  return {record.level,
+          record.kind,
+          record.object,
+          record.name,
+          count + record.cause,
+          record.command,
+          record.began_at,
+          record.ended_at,
+          record.caused_by.empty() ? std::nullopt : std::optional(record.caused_by)};
 }
 
 }  // namespace es::schema

@@ -226,6 +226,8 @@ struct ServiceOverview {
   std::vector<PortOverview> ports = {};
   int64_t reserved_memory_bytes = 0;  // by each task
   bool is_suspended = false;          // it is stopped, or a step that a rollback has passed
+  // A node that is not ready, and on which a slot or a dependency of the service has last run.
+  std::optional<NodeId> lost_node = {};
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -246,7 +248,8 @@ struct ServiceOverview {
       field(18, "MissingDevice", &ServiceOverview::missing_device),
       field(19, "Ports", &ServiceOverview::ports),
       field(20, "ReservedMemoryBytes", &ServiceOverview::reserved_memory_bytes),
-      field(21, "Suspended", &ServiceOverview::is_suspended));
+      field(21, "Suspended", &ServiceOverview::is_suspended),
+      field(22, "LostNodeID", &ServiceOverview::lost_node));
 };
 
 // A stack with its newest release.
@@ -266,6 +269,8 @@ struct StackOverview {
   std::vector<std::string> long_stopped = {};
   std::vector<std::string> slow_steps = {};  // steps that have run for ten minutes
   std::optional<TaskId> failed_task = {};    // whose output explains the failure
+  // If the cluster has gone forward again by itself: both failures, as a sentence.
+  std::optional<std::string> forward_cause = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &StackOverview::name), field(2, "Release", &StackOverview::release),
@@ -275,7 +280,8 @@ struct StackOverview {
       field(9, "Trial", &StackOverview::trial), field(10, "First", &StackOverview::is_first),
       field(11, "LongStopped", &StackOverview::long_stopped),
       field(12, "SlowSteps", &StackOverview::slow_steps),
-      field(13, "FailedTask", &StackOverview::failed_task));
+      field(13, "FailedTask", &StackOverview::failed_task),
+      field(14, "ForwardCause", &StackOverview::forward_cause));
 };
 
 // A network that has addresses of a LAN.
@@ -306,12 +312,14 @@ struct Problem {
   std::string cause;                // a sentence without a full stop
   std::string command;              // the advice: a command that shows more, or repairs the problem
   std::optional<NodeId> node = {};  // the ID of the object, if that is a node; names may repeat
+  // The name of a lost node, if this is a consequence of that node's problem.
+  std::optional<std::string> caused_by = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Severity", &Problem::severity), field(2, "Kind", &Problem::kind),
                  field(3, "Object", &Problem::object), field(4, "Name", &Problem::name),
                  field(5, "Cause", &Problem::cause), field(6, "Command", &Problem::command),
-                 field(7, "NodeID", &Problem::node));
+                 field(7, "NodeID", &Problem::node), field(8, "CausedBy", &Problem::caused_by));
 };
 
 enum class Scope : uint8_t { kNode, kCluster };

@@ -73,6 +73,8 @@ struct VolumeOverview {
   Labels sound_copies;
   std::optional<std::string> damaged_node;  // with that, if several nodes have the volume
   bool is_being_restored = false;
+  bool has_options = false;   // it is a host directory or has driver options, and so has no mirror
+  bool is_in_backup = false;  // the last scheduled backup that has succeeded has its data
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
@@ -100,7 +102,9 @@ struct VolumeOverview {
       field(41, "OriginalName", &VolumeOverview::original_name),
       field(42, "PresentDamage", &VolumeOverview::present_damage),
       field(43, "SoundCopies", &VolumeOverview::sound_copies),
-      field(44, "DamagedNode", &VolumeOverview::damaged_node));
+      field(44, "DamagedNode", &VolumeOverview::damaged_node),
+      field(45, "HasOptions", &VolumeOverview::has_options),
+      field(46, "InBackup", &VolumeOverview::is_in_backup));
 };
 
 }  // namespace es::schema

@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/job_schedule.h"
+#include "core/model/problem_kinds.h"
 #include "core/model/volume_mirror.h"
 #include "services/shared/http/message.h"
 #include "services/shared/json/format_template.h"
@@ -33,7 +34,33 @@ std::string minute_text(WallTime time) {
   return text;
 }
 
-std::string entry_lines(const HistoryEntry& entry) {
+// Returns true if `entry` is shown below `cause`.
+bool is_consequence_of(const HistoryEntry& entry, const HistoryEntry& cause) {
+  return entry.caused_by == cause.name && problems::source_of(cause.kind) == problems::kLiveness &&
+         entry.ended_at.has_value() == cause.ended_at.has_value();
+}
+
+const HistoryEntry* cause_of(const HistoryEntry& entry, const std::vector<HistoryEntry>& entries) {
+  const auto found = std::ranges::find_if(
+      entries, [&](const HistoryEntry& other) { return is_consequence_of(entry, other); });
+  return found == entries.end() ? nullptr : &*found;
+}
+
+// A lost node and its consequences are one problem, also if the node was in an earlier message.
+size_t count_problems(const std::vector<HistoryEntry>& entries, bool has_ended) {
+  size_t count = 0;
+  std::set<std::string> earlier_causes;
+  for (const HistoryEntry& entry : entries) {
+    if (entry.severity == RecordLevel::kEvent || entry.ended_at.has_value() != has_ended) continue;
+    if (!entry.caused_by)
+      ++count;
+    else if (cause_of(entry, entries) == nullptr)
+      earlier_causes.insert(*entry.caused_by);
+  }
+  return count + earlier_causes.size();
+}
+
+std::string entry_lines(const HistoryEntry& entry, bool is_below_cause) {
   const bool is_resolved = entry.ended_at && entry.severity != RecordLevel::kEvent;
   std::string when = minute_text(entry.began_at);
   if (!when.empty() && !entry.ended_at) when = "since " + when;
@@ -44,22 +71,31 @@ std::string entry_lines(const HistoryEntry& entry) {
                            : entry.severity == RecordLevel::kEvent ? "EVENT"
                            : entry.severity == RecordLevel::kError ? "ERROR"
                                                                    : "WARNING";
+  const std::string advice = is_resolved || entry.command.empty() ? "" : "Advice: " + entry.command;
+  if (is_below_cause) return "\n- " + entry.text() + (advice.empty() ? "" : "\n  " + advice);
+  if (entry.caused_by)
+    when += (when.empty() ? "after the loss of " : ", after the loss of ") + *entry.caused_by;
   return std::string("\n") + word + " " + entry.text() + (when.empty() ? "" : " (" + when + ")") +
-         (is_resolved || entry.command.empty() ? "" : "\nAdvice: " + entry.command);
+         (advice.empty() ? "" : "\n" + advice);
 }
 
 // Problems that go on come first, because a long list is cut.
 std::string entries_text(const std::vector<HistoryEntry>& entries) {
   std::string text;
   size_t left_out = 0;
+  const auto add = [&](const std::string& lines) {
+    if (text.size() + lines.size() > kMaxAlertTextBytes)
+      ++left_out;
+    else
+      text += lines;
+  };
   for (const bool has_ended : {false, true}) {
     for (const HistoryEntry& entry : entries) {
-      if (entry.ended_at.has_value() != has_ended) continue;
-      const std::string lines = entry_lines(entry);
-      if (text.size() + lines.size() > kMaxAlertTextBytes)
-        ++left_out;
-      else
-        text += lines;
+      if (entry.ended_at.has_value() != has_ended || cause_of(entry, entries) != nullptr) continue;
+      add(entry_lines(entry, false));
+      for (const HistoryEntry& other : entries) {
+        if (cause_of(other, entries) == &entry) add(entry_lines(other, true));
+      }
     }
   }
   if (left_out == 0) return text;
@@ -94,16 +130,15 @@ AlertPost post_of(const AlertReceiver& receiver, std::string url, std::string bo
 
 Result<AlertPost> alert_post(const AlertReceiver& receiver,
                              const std::vector<HistoryEntry>& entries, bool is_late) {
-  size_t open = 0;
+  const size_t open = count_problems(entries, false);
   size_t events = 0;
   json::Json list = json::Json::array();
   for (const HistoryEntry& entry : entries) {
-    open += entry.ended_at ? 0 : 1;
     events += entry.severity == RecordLevel::kEvent ? 1 : 0;
     list.push_back(json::write(entry));
     if (!entry.ended_at) list.back()["EndedAt"] = nullptr;  // a template may ask for it
   }
-  const size_t resolved = entries.size() - open - events;
+  const size_t resolved = count_problems(entries, true);
   std::vector<std::string> counts;
   add_count(counts, open, "problem", "problems");
   add_count(counts, events, "event", "events");
@@ -139,7 +174,7 @@ AlertPost heartbeat_post(const AlertReceiver& receiver, const std::vector<Histor
   const bool has_failed = !is_silenced && std::ranges::count(problems, RecordLevel::kError,
                                                              &HistoryEntry::severity) > 0;
   std::vector<std::string> parts;
-  add_count(parts, problems.size(), "problem", "problems");
+  add_count(parts, count_problems(problems, false), "problem", "problems");
   const std::string health = receiver.site + ": " + (parts.empty() ? "no problems" : parts[0]) +
                              (is_silenced ? ", silenced" : "");
   const auto [path, query] = cut_at(cut_at(receiver.url, '#').first, '?');

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
+#include "services/shared/status/consequences.h"
 #include "services/shared/status/findings.h"
 #include "services/shared/status/node_problems.h"
 #include "services/shared/status/service_problems.h"
@@ -207,6 +208,12 @@ void check_stack(const Overview& overview, const StackOverview& stack, std::vect
                "step " + joined_with(stack.slow_steps, ", ") + " of " + release +
                    " has run for more than ten minutes",
                "edgeswarm service logs " + stack.slow_steps.front());
+  if (stack.forward_cause)
+    found.warn("release-reapplied", *stack.forward_cause,
+               stack.phase == ReleasePhase::kSucceeded
+                   ? "deploy again, or accept it: edgeswarm stack rollback {} " +
+                         std::to_string(stack.release)
+                   : "edgeswarm stack ps --no-trunc {}");
   // The crash loop of a first release goes on, and a failed bundle has a problem of its own.
   const bool is_reported = stack.is_first || has_failed_channel(overview, stack);
   if (stack.phase == ReleasePhase::kFailed && stack.trial == TrialState::kFailed &&
@@ -247,6 +254,7 @@ void find_problems(Overview& overview) {
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);
   for (const AlertOverview& alert : overview.alerts) check_alert(alert, all);
+  mark_consequences(overview, all);
   overview.is_healthy = all.empty();
   overview.problems.emplace();
   for (const Severity severity : {Severity::kError, Severity::kWarning}) {

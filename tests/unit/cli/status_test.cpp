@@ -99,6 +99,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Stacks/0": {"Phase": "failed", "Trial": "failed", "Origin": {"Bundle": {"Series": "a"}}},
            "/Channels/0": {"Name": "a", "Outcome": "applied"}})",
        "!release-failed"},
+      {R"({"/Stacks/0": {"Name": "shop", "Release": 4, "Phase": "succeeded", "ForwardCause": "both"}})",
+       "release-reapplied", "both", "stack rollback shop 4"},
       {R"({"/Stacks/0": {"Name": "shop", "Phase": "updating", "LongStopped": ["web"]}})",
        "!release-stalled", "kept web stopped", "stack rollback shop"},
       {R"({"/Stacks/0": {"Name": "shop", "Phase": "updating", "SlowSteps": ["migrate"]}})",
@@ -308,6 +310,21 @@ TEST_CASE("status shows problems first, and no control characters") {
         "\n"
         "SERVICE   RUNNING   IMAGE\n"
         "web       3/3       web:2\n");
+}
+
+TEST_CASE("a lost board is one problem, with its consequences below it") {
+  const schema::Overview overview = judged(changed_overview(R"({
+      "/Nodes/0/State": "down", "/Services/0/Running": 2,
+      "/Services/0/LostNodeID": "0000000000000000000000002",
+      "/Services/1": {"Name": "job", "Mode": "replicated", "Running": 0, "Desired": 1}})"));
+  std::vector<std::string> causes;
+  for (const schema::Problem& problem : *overview.problems)
+    causes.push_back(problem.name + ":" + problem.caused_by.value_or("-"));
+  CHECK(joined_with(causes, " ") == "pi-1:- job:- web:pi-1");
+  const std::string text = status_text(overview, 80, 23);
+  CAPTURE(text);
+  CHECK(text.starts_with("2 problems."));
+  CHECK(text.find("service web") < text.find("service job"));
 }
 
 TEST_CASE("status does not cut a message off that has a command") {

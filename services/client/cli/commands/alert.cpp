@@ -30,7 +30,7 @@ Result<int> alert_add(Call& call) {
   declare_alert(syntax, request);
   syntax.text(request.site, "site", "NAME",
               "What messages call this cluster (default: the name of the site, or as in the other "
-              "alerts, or that of this manager)");
+              "alerts, or one from the cluster's ID)");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (request.url.empty()) return syntax.usage_error("--url is missing");

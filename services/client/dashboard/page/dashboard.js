@@ -89,14 +89,27 @@ function groupedProblems(problems) {
   const groups = [];
   for (const problem of problems) {
     const same = groups.find(one => one.Kind === problem.Kind && one.Cause === problem.Cause);
-    if (!same) groups.push({...problem});
-    else if (problem.Name) same.Name += `, ${problem.Name}`;
+    if (!same) groups.push({...problem, Names: [problem.Name]});
+    else if (problem.Name) same.Names.push(problem.Name);
   }
   return groups;
 }
 
+function problemParts(problem) {
+  return [
+    problem.Name ? element('p', element('b', problem.Names.join(', ')), `: ${problem.Cause}`) : element('p', capitalized(problem.Cause)),
+    element('code', problem.Command)];
+}
+
+const kLossKinds = ['node-silent', 'node-disconnected', 'node-down', 'manager-unreachable'];
+
+function consequencesOf(problem, status) {
+  if (!kLossKinds.includes(problem.Kind)) return [];
+  return groupedProblems(status.Problems.filter(one => one.CausedBy && problem.Names.includes(one.CausedBy)));
+}
+
 function showProblems(status) {
-  const problems = groupedProblems(status.Problems);
+  const problems = groupedProblems(status.Problems.filter(problem => !problem.CausedBy));
   const count = problems.length;
   const isCluster = status.Scope === 'cluster';
   const ready = status.Nodes.filter(node => node.State === 'ready').length;
@@ -111,8 +124,8 @@ function showProblems(status) {
   setChildren(byId('problems'), problems.map(problem => element(
     `li card ${problem.Severity}`,
     element('span badge', capitalized(problem.Severity)),
-    problem.Name ? element('p', element('b', problem.Name), `: ${problem.Cause}`) : element('p', capitalized(problem.Cause)),
-    element('code', problem.Command))));
+    ...problemParts(problem),
+    ...consequencesOf(problem, status).map(one => element('div consequence', ...problemParts(one))))));
 }
 
 function bar(used, reserved, isHigh) {
@@ -218,11 +231,10 @@ function showStacks(status) {
 
 function showVolumes(status) {
   const volumes = (status.Volumes ?? []).filter(volume => volume.State === 'bound');
-  const age = status.Backup?.Volumes ? status.Backup.AgeSeconds : undefined;
   byId('volumes-section').hidden = !volumes.length;
   setChildren(byId('volumes'), volumes.map(volume => element('tr', element('th', volume.Name), element('td', volume.Node),
     volume.MaxAgeSeconds ? element('td', element(`span badge ${toneOf(status, 'volume', volume.Name)}`, volume.Mirror)) : element('td muted', 'none'),
-    age === undefined ? element('td muted', 'none') : element('td', `${ageText(age)} old`))));
+    volume.InBackup ? element('td', `${ageText(status.Backup.AgeSeconds ?? 0)} old`) : element('td muted', 'none'))));
 }
 
 function showPast(entries) {

@@ -140,6 +140,24 @@ std::optional<std::string> device_gone(const ClusterBackend& cluster,
   return std::nullopt;
 }
 
+// Returns the node, if it is not ready, that has had the last task of a slot which now has none that runs.
+std::optional<NodeId> lost_node_of(const Backends& backends, const Service& service) {
+  const state::Draft draft(*backends.cluster.tables());
+  for (const orchestrator::Slot& slot :
+       orchestrator::slots_of(service, draft.tasks_of_service(service.id))) {
+    for (auto one = slot.tasks.rbegin(); one != slot.tasks.rend(); ++one) {
+      const Task& task = **one;
+      if (task.status.state < TaskState::kAssigned || !draft.node(task.node_id)) continue;
+      if (backends.cluster.liveness(task.node_id) != NodeState::kReady) {
+        if (task.slot != 0 || is_wanted(task)) return task.node_id;
+        break;
+      }
+      if (!task.status.container.container_id.empty() || has_task_failed(task)) break;
+    }
+  }
+  return std::nullopt;
+}
+
 schema::JobOverview job_overview(const JobSchedule& schedule, const JobStatus& status,
                                  const std::vector<Task>& tasks, WallTime now) {
   const bool is_running = std::ranges::any_of(tasks, orchestrator::may_still_complete);
@@ -229,6 +247,7 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   if (!is_scaled_to_zero(service)) {
     count_slots(out, tasks, backends.cluster);
     count_recurring(out, service, backends);
+    if (out.running < out.desired) out.lost_node = lost_node_of(backends, service);
   }
   if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
     out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());

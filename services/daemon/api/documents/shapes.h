@@ -232,7 +232,7 @@ template <>
 inline constexpr auto kAlways<ContainerStatus> = std::array{"ContainerID", "PID", "ExitCode"};
 template <>
 inline constexpr auto kHidden<ContainerStatus> =
-    std::array{"Health", "Storage", "KeptVolumes", "HealthCheck"};
+    std::array{"Health", "Storage", "KeptVolumes", "HealthCheck", "DataUnchanged"};
 
 template <>
 inline constexpr auto kAlways<TaskStatus> = std::array{"Timestamp", "State"};
@@ -243,6 +243,6 @@ template <>
 inline constexpr auto kHidden<Task> =
     std::array{"Suspended",    "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration",
                "Attempt",      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",
-               "Connectivity", "HomeNodeID", "Replaces",      "WaitsFor"};
+               "Connectivity", "HomeNodeID", "Replaces",      "WaitsFor",    "ChecksData"};
 
 }  // namespace es::json

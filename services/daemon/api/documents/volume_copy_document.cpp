@@ -68,6 +68,17 @@ void add_sound_copies(const state::Draft& draft, const VolumeCopy& kept,
   }
 }
 
+// A volume that has moved since is a new copy, and counts only after the next backup.
+bool is_in_last_backup(const state::Tables& tables, const VolumeCopy& copy) {
+  const auto cluster = tables.cluster();
+  if (!cluster || !cluster->backup || !cluster->backup->last_success) return false;
+  const BackupSpec& spec = cluster->backup->spec;
+  const BackupRun& run = *cluster->backup->last_success;
+  return spec.has_volumes && !copy.is_host_path() && !copy.is_old_copy() &&
+         (!copy.has_options || spec.has_bind_volumes) &&
+         copy.meta.created_at + run.duration <= run.ended_at;
+}
+
 }  // namespace
 
 schema::VolumeOverview volume_overview(const state::Tables& tables, const VolumeCopy& copy) {
@@ -88,6 +99,8 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   }
   if (const auto kept = state::sound_copy_of(draft, copy))
     out.present_damage = state::damage_text(draft, *kept->set_aside->damage);
+  out.has_options = copy.has_options;
+  out.is_in_backup = is_in_last_backup(tables, copy);
   out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;

@@ -30,7 +30,10 @@ std::string default_alert_site(const Call& call) {
   const state::Ref<Cluster> cluster = call.cluster.cluster_row();
   if (cluster && !cluster->site.name.empty()) return cluster->site.name;
   const std::vector<AlertReceiver> others = alert_settings(call).receivers;
-  return others.empty() ? call.host.description().hostname : others.back().site;
+  if (!others.empty()) return others.back().site;
+  // With the name of a board, the title would seem to say which one has the problem.
+  constexpr size_t kIdDigits = 6;
+  return cluster ? "site-" + cluster->id.to_string().substr(0, kIdDigits) : "site";
 }
 
 Result<AlertReceiver> checked_receiver(const Call& call, const schema::AlertRequest& request) {

@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "core/base/text.h"
+#include "core/model/dependency.h"
 #include "core/model/manager_policy.h"
+#include "core/orchestrator/board_loss.h"
 #include "core/state/reservations.h"
 #include "core/state/tables.h"
 #include "services/daemon/api/documents/release_documents.h"
@@ -20,6 +22,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/read.h"
+#include "services/shared/schema/board_loss.h"
 #include "services/shared/schema/bundle.h"
 
 namespace es::daemon::api {
@@ -105,6 +108,7 @@ void add_local_tasks(const Call& call, schema::NodeOverview& node,
                      std::vector<schema::ServiceOverview>& services) {
   std::map<std::string, std::vector<Task>> by_service;
   for (Task& task : call.tasks.local_tasks()) {
+    if (is_starting_again(task.status)) task.status.state = TaskState::kStarting;
     if (task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete &&
         task.service_name != kPullTaskName)
       by_service[task.service_name].push_back(std::move(task));
@@ -115,8 +119,7 @@ void add_local_tasks(const Call& call, schema::NodeOverview& node,
     service.name = name;
     for (const Task& task : tasks) {
       ++service.desired;
-      if (task.status.state == TaskState::kRunning && !is_interrupted(task.status))
-        ++service.running;
+      if (task.status.state == TaskState::kRunning) ++service.running;
       if (call.flag("tasks")) node.tasks.push_back({task.id, name, task.slot, task.status.state});
     }
     count_slots(service, tasks, call.cluster);
@@ -166,9 +169,40 @@ void show_readings(const CallPtr& call) {
       }));
 }
 
+void show_losses(const CallPtr& call) {
+  const state::Draft draft(*call->cluster.tables());
+  const state::Liveness liveness = liveness_of(call->cluster);
+  std::vector<schema::BoardLoss> losses;
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    if (liveness.of(node->id) == NodeState::kDown) continue;
+    orchestrator::BoardLoss loss = orchestrator::forecast_loss(draft, liveness, *node);
+    losses.push_back({node->description.hostname, loss.loses_quorum, std::move(loss.stopped),
+                      std::move(loss.with_anonymous_volumes)});
+  }
+  call->reply(json::write(losses));
+}
+
+// A service that fails or waits without a dependency has the same cause as that one.
+void pass_lost_nodes_on(const state::Tables& tables,
+                        std::vector<schema::ServiceOverview>& services) {
+  std::map<std::string, NodeId> stopped;
+  for (size_t known = SIZE_MAX; std::exchange(known, stopped.size()) != stopped.size();) {
+    for (schema::ServiceOverview& service : services) {
+      if (!stopped.empty() && !service.lost_node) {
+        const Labels& labels = tables.service(service.id)->spec.task->container.labels;
+        for (const Dependency& one : dependencies_of(labels)) {
+          if (stopped.contains(one.service)) service.lost_node = stopped.at(one.service);
+        }
+      }
+      if (service.lost_node && service.running == 0) stopped[service.name] = *service.lost_node;
+    }
+  }
+}
+
 constexpr std::array kOverviewRoutes{
     Route{"GET", "/edgeswarm/v1/overview", Access::kLinearizable, show_overview},
     Route{"GET", "/edgeswarm/v1/overview/local", Access::kAnyNode, show_local_overview},
+    Route{"GET", "/edgeswarm/v1/overview/losses", Access::kLinearizable, show_losses},
     Route{"GET", "/edgeswarm/v1/readings", Access::kAnyNode, show_readings},
 };
 
@@ -199,6 +233,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
     if (!is_one_off(*service->spec.task))
       out.services.push_back(service_overview(backends, *service));
   }
+  pass_lost_nodes_on(tables, out.services);
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
