@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.archives import archive_of_layers, random_layer
 from lib.programs import SLEEPER
 from lib.status import problems
@@ -454,7 +455,7 @@ def test_data_stays(lab, channel):
     channel.publish(**stack("2", False), cache=service("2"))
     expect(channel.tick(), 1, f"has data or is paused: {channel.name}_db, {channel.name}_log")
     assert channel.versions() == {"web": "1", "db": "2", "log": "2", "migrate": "1"}
-    lab["m2"].es("bundle", "dismiss", channel.name)
+    follow_advice(lab["m2"], "bundle-failed", channel.name)
     assert list(channel.problems()) == ["release-mixed"] and channel.tick() == (0, "")
     lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
 

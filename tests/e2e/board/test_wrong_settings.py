@@ -1,6 +1,7 @@
 """Wrong lines in edgeswarm.conf."""
 import os
 
+from lib.advice import follow_advice
 from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
@@ -11,6 +12,7 @@ def test_status_warns_of_a_worker(lab):
     manager = lab.form(("m1",), ("w1",), flags=("--config", settings), with_image=False)
     cause = wait_problem(manager, "settings-invalid", "w1")["Cause"]
     assert "a-later-version" in cause and "line 2: wrong value for log-level" in cause and "/etc/group" in cause and "hush" not in cause
+    follow_advice(manager, "settings-invalid", "w1", shows="a-later-version", placeholders={"doctor": f"doctor --config {settings}"})
     assert os.stat(manager.socket_path).st_gid == 0
     lab.write("wrong.conf", "data-dri = /mnt\n")
     wait_for("the new line", lambda: "will not start again" in problems(manager)["settings-invalid", "w1"]["Cause"])

@@ -3,6 +3,7 @@ import json
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.archives import archive_of_layers, busybox_layer
 from lib.registry import Registry
 from lib.status import problems, wait_problem
@@ -84,7 +85,7 @@ def test_failed_trial(lab):
     assert "t_web: crash loop" in wait_problem(board, "release-failed", "t")["Cause"]
     assert version_of(lab, "t_web") == "1"
     wait_for("the second start", lambda: board.es("exec", "t_cache", "cat", "/cache/log").split() == ["hush", "hush"])
-    board.es("stack", "rollback", "t")
+    follow_advice(board, "release-failed", "t")
     assert version_of(lab, "t_web") == "1" and not problems(board)
 
 
@@ -104,7 +105,7 @@ def test_step_that_hangs_is_reported(lab):
     assert "it stops for a step that shares its data" in deploy(lab, "h", services("sleep 1d"), "--dry-run")
     deploy(lab, "h", services("sleep 1d"), "--detach")
     assert "h_web" in wait_for("the problem", lambda: problems(lab["m1"]).get(("release-stalled", "h")), 90, 2)["Cause"]
-    lab["m1"].es("stack", "rollback", "h")
+    follow_advice(lab["m1"], "release-stalled", "h")
     assert lab["m1"].running("h_web") and not problems(lab["m1"])
 
 

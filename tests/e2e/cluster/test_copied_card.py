@@ -5,8 +5,10 @@ import time
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.copied_card import FENCED_ON_MANAGER, FENCED_ON_CLONE, copy_card
 from lib.programs import SLEEPER
+from lib.status import status as status_of
 from lib.waiting import wait_for
 
 CONFLICT_ON_ORIGINAL = "another board uses a copy of this node's identity"
@@ -127,7 +129,7 @@ def test_fenced_original(lab):
     assert status.returncode != 0 and "may be the original" in " ".join(status.stdout.split())
     assert not original.shims() and all(row.exists() for row in rows)
 
-    original.es("node", "unfence")
+    follow_advice(original, "node-fenced", status_of(original)["Self"]["Name"])
     lab.wait_ready(lab.boards, 3)
     (task,) = wait_for("the database", lambda: [one for one in manager.running("db") if one["ID"] in original.task_ids()], 30)
     assert original.es("exec", task["ID"], "cat", "/named/row") == "only on the original"

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.backups import back_up, destroy, inspect, key_flags, restore
 from lib.outages import placing_on, set_failover
 from lib.programs import shell
@@ -147,7 +148,8 @@ def test_all_boards_are_lost(lab):
     manager.power_on()
     wait_for("a leader", manager.has_leader)
     assert "a restore has not finished" in manager.call("status").stdout and manager.shims() == []
-    assert "Continuing" in restore(manager, lab.backup, wait_s=0)
+    file = " ".join((*key_flags(lab), "--wait", "0s", lab.backup))
+    assert "Continuing" in follow_advice(manager, "restore-incomplete", placeholders={"FILE": file}, timeout=600)
     for volume, copies in before.items():
         (words,) = copies.values()
         wait_for_copies(lab, volume, n4=" ".join([*words, "again"]))

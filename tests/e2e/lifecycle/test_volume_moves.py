@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.outages import placing_on, responders_at, set_failover, start_web, unplugged, wait_for_only, wait_for_responders
 from lib.outside import Outside
 from lib.programs import shell
@@ -226,6 +227,7 @@ def test_label_in_a_deploy(lab):
     holder.es("volume", "prune", "-af")
     assert copies_of(lab, name) == {holder.name: ["precious"]}
     assert "mirror-set-aside" in problems(manager, name)
+    follow_advice(manager, "mirror-set-aside", name)
 
 
 def test_deploy_changes_only_its_own_label(lab):

@@ -1,6 +1,7 @@
 """Nodes find out that the path of tasks is dead, say so, and avoid it (decision 0033)."""
 import pytest
 
+from lib.advice import follow_advice
 from lib.lan import SWITCH_ADDRESS
 from lib.outages import firewall
 from lib.outside import Outside
@@ -64,6 +65,7 @@ def test_isolated_node(lab, ids):
         wait_for("the warning", lambda: "gets no new tasks" in manager.call("node", "ls").stderr, 30)
         wait_failed(lab, "w2")
         assert wait_problem(manager, "data-path-failed", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
+        follow_advice(manager, "data-path-failed", "w2", shows="WRONG")
         wait_for("only m1 and w1", lambda: answers(lab, "m1") == {ids["m1"], ids["w1"]}, 30)
         assert answers(lab, "w2") == {ids["w2"]}
         manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", "--publish", "8081:80", *SLEEPER)

@@ -4,6 +4,7 @@ import tempfile
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.outages import power_off_site
 from lib.outside import Outside
@@ -176,8 +177,9 @@ def test_changed_lan(lab, floating_address):
     manager.machine.run("sh", "-ec", "ip addr flush dev lan1; ip addr add 10.213.0.9/23 dev lan1")
     assert "10.213.0.0/24 overlaps the LAN 10.213.0.0/23 of m1" in wait_problem(manager, "network-overlap", "back")["Cause"]
     assert "no running board" in wait_problem(manager, "floating-address-failed")["Cause"]
+    follow_advice(manager, "floating-address-failed", shows="no running board")
     manager.es("swarm", "update", "--floating-addr", ADDRESS + "/24")
-    manager.es("network", "rm", "back")
+    follow_advice(manager, "network-overlap", "back", choice=1)
     manager.es("network", "create", "back")
     wait_for("the end of both", lambda: not {kind for kind, _ in problems(manager)} & {"network-overlap", "floating-address-failed"})
 

@@ -4,6 +4,7 @@ import socket
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.dhcp import addresses_of
 from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.status import problems, wait_problem
@@ -65,6 +66,7 @@ def test_restart(lab):
     board.start_daemon()
     assert addresses_of(board) == {board.ip: "permanent"}
     assert f"{board.ip} on eth0" in wait_problem(board, "address-kept", board.name)["Cause"]
+    follow_advice(board, "address-kept", board.name, shows="DHCP")
 
 
 def test_dhcp_client_that_has_given_up(lab):

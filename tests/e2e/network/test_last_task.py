@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.outages import firewall, on
 from lib.outside import Outside
 from lib.programs import HOSTNAME_SERVER, shell
@@ -89,9 +90,11 @@ def test_tunnel_that_dies_under_traffic(lab):
 
 def test_job_that_is_still_running(lab):
     manager = lab["m1"]
-    manager.es(*CREATE, "backup", "--mode", "replicated-job", "--schedule", "* * * * *", *shell("trap exit TERM; sleep 1d & wait"))
+    manager.es(*CREATE, "backup", "--mode", "replicated-job", "--schedule", "* * * * *",
+               *shell("echo copying; trap exit TERM; sleep 1d & wait"))
     manager.es("service", "run", "-d", "backup")
     wait_for("the next due time", lambda: "job-overrun" in manager.call("status", "--format", "json").stdout, 90, 1)
+    follow_advice(manager, "job-overrun", "backup", shows="copying")
 
 
 def test_pending_task_names_both_amounts(lab):

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.outages import placing_on, responders_at, set_failover, start_web, unplugged, wait_for_only, wait_for_responders
 from lib.outside import Outside
 from lib.status import wait_problem
@@ -76,6 +77,7 @@ def test_abandon(lab):
     assert wait_problem(manager, "copy-set-aside", name)["Command"] == f"edgeswarm volume rm {name}"
     owner.es("volume", "prune", "-af")
     assert (copies_of(lab, name), copies_of(lab, "site")) == ({"w1": ["precious"]}, {new.board: []})
+    follow_advice(manager, "copy-set-aside", name)
 
 
 def test_drain(lab):

@@ -8,6 +8,7 @@ import pathlib
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.namespaces import Machine
 from lib.status import problems, wait_problem
 from lib.waiting import wait_for
@@ -86,6 +87,7 @@ def test_boot(lab):
     for name in (*writers, "reader"):
         wait_marker(board, f"site_{name}")
     wait_for("only the note about the reader", lambda: problems(board).keys() == {("task-evicted", "m1")}, 60)
+    follow_advice(board, "task-evicted", "m1", shows="site_reader")
     board.es("stack", "rm", "site")
 
 

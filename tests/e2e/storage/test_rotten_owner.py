@@ -3,12 +3,13 @@ import pathlib
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.dying_cards import site_fixture  # noqa: F401
 from lib.waiting import wait_for
 
 
-def follow_advice(site, problem):
-    site.third.es(*problem["Command"].partition("edgeswarm ")[2].split(), timeout=300)
+def repair(site, problem):
+    follow_advice(site.third, "volume-damaged", problem["Name"])
     site.check_data()
 
 
@@ -47,7 +48,7 @@ def test_move_to_a_third_board(site):
     site.third.es("volume", "move", "db", site.third.name, timeout=600)
     problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file, "db.mirror-", "dumps.mirror-")
     site.third.expect_refusal(f"the disk of {site.owner.name}", "volume", "verify", "db")
-    follow_advice(site, problem)
+    repair(site, problem)
     remove_old_copies(site, "mirror")
     site.third.es("service", "update", "-d", "--failover", "30s", "db")
 
@@ -67,4 +68,4 @@ def test_unreadable_block(site, occasion):
     problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
     site.write_rows()
     assert site.third.get("/edgeswarm/v1/volumes/db/copies")[0]["FailoverArmed"]
-    follow_advice(site, problem)
+    repair(site, problem)

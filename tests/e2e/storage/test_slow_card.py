@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from lib import slow_card
+from lib.advice import follow_advice
 from lib.archives import archive_of_layers, busybox_layer, gzip_layer, member, tar_of
 from lib.lab import Lab
 from lib.programs import SLEEPER, shell
@@ -75,6 +76,7 @@ def test_busy_card(lab):
         with Repeated(lambda: manager.get("/tasks")), Repeated(
                 lambda: lab["m2"].es("swarm", "update", "--task-history-limit", str(5 + next(numbers) % 2), timeout=90)):
             warning = wait_for("the warning", lambda: problems(manager).get(("disk-saturated", "m1")), 90, 1)
+            follow_advice(manager, "disk-saturated", "m1", shows="recorder")
         assert "task recorder writes most" in warning["Cause"]
         assert lab.leader() is manager
         assert not any("has not finished a write" in board.log_tail(500) for board in lab.boards.values())

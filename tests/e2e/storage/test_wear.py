@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.card import mount_card
 from lib.lab import ROOT
 from lib.programs import shell
@@ -58,6 +59,7 @@ def test_warning(lab):
     pass_day(lab, 42)
     cause = wait_problem(board, "card-wearing", "m1")["Cause"]
     assert "21GB a day" in cause
+    follow_advice(board, "card-wearing", "m1", shows="BLOCK I/O")
     # In cgroup v2, the kernel knows that the task has written to a loop device, and not to this card.
     assert ("writer.1 writes most" in cause) != os.path.exists("/sys/fs/cgroup/memory.stat")
     pass_day(lab, 43)

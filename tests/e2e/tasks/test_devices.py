@@ -4,6 +4,7 @@ Nodes for /dev/zero, /dev/full and /dev/urandom stand for one stick under three 
 """
 import pytest
 
+from lib.advice import follow_advice
 from lib.devices import listed_devices, mount_device_directory
 from lib.programs import SLEEPER, shell
 from lib.status import problems, wait_problem
@@ -54,6 +55,7 @@ def test_task_follows_to_another_number(lab):
     """Meanwhile, `status` says that the task runs without its device."""
     pull_out(lab, "w1")
     assert f"{lab.stick} on w1" in wait_problem(lab["m1"], "device-missing", "zigbee")["Cause"]
+    follow_advice(lab["m1"], "device-missing", "zigbee", shows="^NODE(?!.*stick5)")
     plug_in(lab, "w1", 7)
     expect_stick(lab, "w1", 7)
     wait_for("the end of the problem", lambda: ("device-missing", "zigbee") not in problems(lab["m1"]))

@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from lib.advice import follow_advice
 from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 from lib.wrong_clock import offset_clock_library, restart_with_clock
@@ -41,6 +42,7 @@ def test_clock_of_the_leader_is_behind(lab):
     board = follower(lab)
     with wrong_clock(board, 2 * 86400):
         assert "has not started" in wait_problem(board, "job-overdue", "backup")["Cause"]
+        follow_advice(board, "job-overdue", "backup", shows="ahead|behind|[+-]")
 
 
 def test_skew(lab):
