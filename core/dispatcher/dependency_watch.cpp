@@ -48,9 +48,10 @@ ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>&
     const TaskStatus& status = task->status;
     complete_count += status.state == TaskState::kComplete;
     failed_count += status.state == TaskState::kFailed || status.state == TaskState::kRejected;
-    is_active =
-        is_active || task->desired_state <= TaskState::kRunning ||
-        (task->desired_state == TaskState::kComplete && status.state != TaskState::kComplete);
+    // A node without a leader may have run a job's task whose desired state is still `ready`.
+    const bool is_done = status.state == TaskState::kComplete &&
+                         (service.job_status || task->desired_state == TaskState::kComplete);
+    is_active = is_active || (task->desired_state <= TaskState::kComplete && !is_done);
     runs.is_troubled =
         runs.is_troubled || !status.err.empty() || status.restarts.failure_streak > 0;
   }
