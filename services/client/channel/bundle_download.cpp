@@ -54,7 +54,7 @@ class BundleDownload::Body {
 
   const registry::Download& response() const { return *response_; }
   // True if the server has ignored the range.
-  bool is_whole_file() const { return response_->status() != 206; }
+  bool is_whole_file() const { return !has_range(*response_); }
 
   // Returns 1 to `max_bytes` bytes, which are valid until the next call.
   Result<std::string_view> some(uint64_t max_bytes) {
@@ -137,8 +137,8 @@ Result<BundleDownload::Body> BundleDownload::request(const bundle::Part& part, u
       remote_.request(url, {"Range: bytes=" + start + std::to_string(offset + end - 1)});
   if (!response.ok()) return unavailable(response.error().message);
   Body body(remote_, std::move(*response));
-  const bool has_range = body.response().header("Content-Range").starts_with("bytes " + start);
-  if (body.response().is_ok() && (body.is_whole_file() || has_range)) return body;
+  const bool is_asked = body.response().header("Content-Range").starts_with("bytes " + start);
+  if (body.response().is_ok() && (body.is_whole_file() || is_asked)) return body;
   Error error = remote_.status_error(body.response());
   if (part.is_shared())
     error.message += " for its shared file " + bundle::shared_path(part).value_or("");

@@ -83,6 +83,11 @@ std::string parent_directory(const std::string& path) { return path.substr(0, pa
 
 }  // namespace
 
+bool has_range(const registry::Download& response) {
+  return response.status() == kPartialContent ||
+         (response.is_ok() && !response.header("Content-Range").empty());
+}
+
 Status check_space_in_reserve(const std::string& directory, uint64_t size_bytes) {
   constexpr uint64_t kStoreMarginBytes = 4 << 20;
   const auto free_bytes = static_cast<uint64_t>(os::disk_space(directory).available_bytes);
@@ -136,7 +141,7 @@ Result<bool> RemoteBundle::check_start(size_t size_bytes) {
   if (lines->size() == size_bytes && size_bytes < kMaxHeaderBytes &&
       std::ranges::count(*lines, '\n') < 3)
     return false;
-  const std::string size = response->status() == kPartialContent
+  const std::string size = has_range(*response)
                                ? std::string(cut_at(response->header("Content-Range"), '/').second)
                                : response->header("Content-Length");
   // With its ETag, a header that was cut off would stay in the cache.

@@ -41,6 +41,9 @@ struct ChannelCache {
 // reserve that upgrade::check_space_for_bundle() keeps. Errors: kIo.
 Status check_space_in_reserve(const std::string& directory, uint64_t size_bytes);
 
+// Returns true if the body is only a range of the file. `rclone serve s3` 1.73 sends one with status 200.
+bool has_range(const registry::Download& response);
+
 class RemoteBundle {
  public:
   // `settings`, `trust` and `cache` must outlive this object. `path`: the directory for downloads.

@@ -1,15 +1,19 @@
 """Managers fetch bundles from real web servers (docs/guide/upgrades.md, "From a web server")."""
 import datetime
+import http.server
 import json
 import os
 import pathlib
+import socketserver
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from lib.advice import follow_advice
 from lib.archives import archive_of_layers, random_layer
+from lib.lan import SWITCH_ADDRESS
 from lib.programs import SLEEPER
 from lib.status import problems
 from lib.upgrades import Builds, upgrade_state, years
@@ -185,6 +189,28 @@ def test_server_without_etags_and_ranges(lab, channel):
     expect_silent(lab, channel)
     channel.publish()
     expect(channel.tick("m2"), 0, "(sequence 2)")
+
+
+class RangesWithStatus200(http.server.BaseHTTPRequestHandler):
+    """Responds as `rclone serve s3` 1.73 does (findings/rclone-s3-sends-ranges-with-200.sh)."""
+
+    def do_GET(self):
+        content = pathlib.Path(self.server.root, self.path[1:]).read_bytes()
+        first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))
+        part = content[first:last + 1]
+        self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Range: bytes %d-%d/%d\r\nContent-Length: %d\r\n\r\n"
+                         % (first, first + len(part) - 1, len(content), len(part)) + part)
+
+
+def test_server_that_sends_ranges_with_status_200(lab, channel):
+    channel.publish()
+    with lab.lan.machine.in_network(lambda: socketserver.TCPServer((SWITCH_ADDRESS, 8200), RangesWithStatus200)) as server:
+        server.root = lab.www.root
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        channel.configure(f"http://{SWITCH_ADDRESS}:8200")
+        result = channel.tick()
+        server.shutdown()
+    expect(result, 0, "Applied bundle")
 
 
 def test_resume(lab, channel):
@@ -442,13 +468,16 @@ def test_failure(lab, channel):
 
 
 def test_data_stays(lab, channel):
-    """What has data and a new image does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
+    """A new image that has changed its data does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
     for tag in "12":
         lab.load_everywhere(lab.image(f"keeps:{tag}", config='{"Volumes": {"/data": {}}}'))
 
     def stack(version, works):
-        return {"web": service(version), "log": service(version, image=f"keeps:{version}"),
-                "db": service(version, works, image=f"keeps:{version}", volumes=["data:/data"], depends_on=["log"]),
+        def writer(script, **more):
+            return service(version, image=f"keeps:{version}", command=["sh", "-c", f"echo {version} >/data/format; {script}"], **more)
+
+        return {"web": service(version), "log": writer(SLEEPER[-1]),
+                "db": writer(SLEEPER[-1] if works else "exit 7", volumes=["data:/data"], depends_on=["log"]),
                 "migrate": service(version, command=["true"], restart="no")}
     channel.publish(**stack("1", True))
     expect(channel.tick(), 0, "Applied bundle")
