@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 
@@ -103,6 +104,14 @@ Status remove_staged(const std::string& target) {
     ES_CHECK(os::remove_file(path + kNext + ".new"));  // what a full disk has left
   }
   return {};
+}
+
+void note_rejected(ProgramRecord& record, const std::string& program) {
+  constexpr size_t kMaxRejectedPrograms = 8;
+  std::vector<std::string>& programs = record.rejected_programs;
+  if (program.empty() || std::ranges::count(programs, program) > 0) return;
+  if (programs.size() >= kMaxRejectedPrograms) programs.erase(programs.begin());
+  programs.push_back(program);
 }
 
 }  // namespace
@@ -226,6 +235,7 @@ Result<bool> ProgramFiles::stage_previous(const std::string& bundle, const std::
   const std::string crun = runtime::crun_path_for(change.target);
   change.has_crun = os::exists(crun + kPrevious);
   if (change.has_crun) ES_CHECK(link_or_copy(crun + kPrevious, crun + kNext));
+  note_rejected(record_, record_.program);
   ES_CHECK(save_staged(std::move(change)));
   return true;
 }
@@ -317,6 +327,7 @@ Status ProgramFiles::go_back(const std::string& reason, UpgradeFault fault) {
   }
   ES_CHECK(remove_staged(change.target));
   if (change.order != 0) record_.report.fault = fault;
+  if (fault == UpgradeFault::kBroken) note_rejected(record_, change.program);
   ES_CHECK(end_change(reason));
   // Last, because a repetition would install these files. The board works without them.
   for (const std::string& path : with_crun(change.target)) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/model/upgrade.h"
 
@@ -60,11 +61,14 @@ struct ProgramRecord {
   // As in the last ProgramChange that has passed.
   std::string bundle;
   std::string program;
+  // The digests of the last programs that have failed their trial here, or were rolled back.
+  std::vector<std::string> rejected_programs;
 
   static constexpr auto kFields = field_list(
       field(1, "Change", &ProgramRecord::change), field(2, "Error", &ProgramRecord::error),
       field(3, "Report", &ProgramRecord::report), field(4, "Bundle", &ProgramRecord::bundle),
-      field(5, "Program", &ProgramRecord::program));
+      field(5, "Program", &ProgramRecord::program),
+      field(6, "RejectedPrograms", &ProgramRecord::rejected_programs));
 };
 
 }  // namespace es::upgrade

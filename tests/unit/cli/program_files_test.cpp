@@ -62,6 +62,18 @@ TEST_CASE("the old program stays until the new one has passed, and a rollback re
   REQUIRE(rig.files().keep_new().ok());
   CHECK(rig.versions() == "old -");
   CHECK_FALSE(rig.files().stage_previous(bundle, rig.program, 3).value());
+  CHECK(rig.files().record().rejected_programs ==
+        std::vector{layers::digest_of(rig.script("new"))});
+}
+
+TEST_CASE("a program is rejected if it is broken, but not if its trial was interrupted") {
+  const ProgramRig rig;
+  REQUIRE(rig.stage("unlucky").ok());
+  REQUIRE(rig.files().go_back("the power has failed", UpgradeFault::kInterrupted).ok());
+  REQUIRE(rig.stage("bad").ok());
+  REQUIRE(rig.files().go_back("it crashed").ok());
+  CHECK(rig.files().record().rejected_programs ==
+        std::vector{layers::digest_of(rig.script("bad"))});
 }
 
 TEST_CASE("a program that has failed leaves the one before it, also if it was in place") {
