@@ -68,15 +68,6 @@ Status await_trial(EngineClient& daemon, const std::string& data_dir) {
       "edgeswarm`, or stop the daemon and repeat this command");
 }
 
-// Returns the path of the daemon's program while no daemon can tell: the one that systemd starts
-// if `is_system_daemon` is set and there is one, or else this program.
-std::string installed_program(bool is_system_daemon) {
-  for (const char* path : {"/usr/local/bin/edgeswarm", "/usr/bin/edgeswarm"}) {
-    if (is_system_daemon && os::exists(path)) return path;
-  }
-  return os::program_path();
-}
-
 // Installs `programs` in place of the edgeswarm at the path `installed`.
 // With a `daemon`, returns after their trial; if it is null, the trial is the daemon's
 // next start. Pre: the caller holds lock_installation(). Errors: kInvalid if the program does not
@@ -539,6 +530,13 @@ Status Installer::run() {
 }
 
 }  // namespace
+
+std::string installed_program(bool is_system_daemon) {
+  for (const char* path : {"/usr/local/bin/edgeswarm", "/usr/bin/edgeswarm"}) {
+    if (is_system_daemon && os::exists(path)) return path;
+  }
+  return os::program_path();
+}
 
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options) {

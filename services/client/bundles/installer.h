@@ -26,6 +26,10 @@ struct InstallOptions {
   bool keeps_output = false;  // of a task that fails, in the channel's row
 };
 
+// Returns the path of the daemon's program while no daemon can tell: the one that systemd starts
+// if `is_system_daemon` is set and there is one, or else this program.
+std::string installed_program(bool is_system_daemon);
+
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.
 inline Error other_series(const std::string& subject, const Manifest& manifest,
                           const std::string& name) {

@@ -15,8 +15,10 @@
 #include "services/client/bundles/own_site.h"
 #include "services/client/channel/channel_check.h"
 #include "services/client/channel/key_list_poll.h"
+#include "services/client/channel/program_repair.h"
 #include "services/client/channel/report_upload.h"
 #include "services/client/channel/site_sticks.h"
+#include "services/client/channel/stored_channels.h"
 #include "services/client/console/document.h"
 #include "services/client/console/exit_code.h"
 
@@ -77,8 +79,12 @@ Result<int> check_channels(const Console& console, const ChannelOptions& options
   EngineClient engine(options.install.endpoint);
   // Without a daemon, a bundle can still repair the program.
   const Result<Json> info = engine.get("/info");
-  if (!info.ok() && options.is_scheduled && !options.settings.bundle_urls.empty())
+  if (options.is_scheduled && !info.ok()) {
+    ES_TRY(const bool is_repaired, repair_program(console, options, run_directory(options)));
+    if (is_repaired || options.settings.bundle_urls.empty()) return kExitSuccess;
     return info.error();
+  }
+  if (options.is_scheduled) end_repair(run_directory(options));
   ThisNode node{"", options.settings.data_dir};
   if (info.ok())
     node = {flag_at(*info, "/Swarm/ControlAvailable") ? text_at(*info, "/Swarm/NodeID") : "",
@@ -124,6 +130,10 @@ Result<int> check_channels(const Console& console, const ChannelOptions& options
     note("bundle " + name + ": ",
          check_one_channel(console, engine, options, node, name, places, directory));
     if (exit_code == kExitInterrupted) return exit_code;
+  }
+  if (!node.id.empty()) {
+    if (const auto rows = bundles::fetch_channels(engine); rows.ok())
+      note("", store_channels(node.data_dir, *rows));
   }
   note("", sticks.write_reports(console));
   return exit_code;
