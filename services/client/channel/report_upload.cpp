@@ -8,6 +8,8 @@
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "services/client/channel/report_url.h"
+#include "services/client/console/document.h"
 #include "services/client/fleet/site_report.h"
 #include "services/shared/registry/web_client.h"
 
@@ -44,8 +46,7 @@ struct UploadNote {
 };
 
 // A redirect is a failure: the login page of a guest network would answer it with 200.
-Status put_report(const config::Settings& settings, std::string text) {
-  ES_TRY(const registry::Url url, registry::Url::parse(settings.report_url));
+Status put_report(const config::Settings& settings, const registry::Url& url, std::string text) {
   const os::Cancellation never;
   registry::WebClient client(settings.registries, never);
   const auto response = client.send_once(
@@ -73,13 +74,17 @@ Status upload_if_due(const ChannelOptions& options, const std::string& error_pat
   std::erase_if(report->problems, [&](const schema::Problem& one) {
     return one.kind == "report-failing" && one.name == report->reporter;
   });
+  ES_TRY(const Json info, EngineClient(options.install.endpoint).get("/info"));
+  ES_TRY(
+      const registry::Url url,
+      current_report_url(options.settings, read_stored_channels(text_at(info, "/DockerRootDir"))));
   const std::string digest =
-      layers::digest_of(options.settings.report_url + fleet::report_digest(*report));
+      layers::digest_of(url.user_info + url.origin() + url.target + fleet::report_digest(*report));
   if (digest == note.digest && note.runs_to_skip > 0) {
     --note.runs_to_skip;
     return {};
   }
-  const Status sent = put_report(options.settings, fleet::report_text(std::move(*report)));
+  const Status sent = put_report(options.settings, url, fleet::report_text(std::move(*report)));
   if (sent.ok()) {
     note = {digest, kRunsPerReport - 1};
     return {};

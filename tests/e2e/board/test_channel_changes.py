@@ -119,6 +119,18 @@ def test_move(lab):
     assert not any("hush" in board.log_tail(1000) for board in lab.boards.values())
 
 
+def test_reports_follow_the_channel(lab):
+    """They keep their path relative to the bundle."""
+    series = Series(lab, "told", "told", more=f"report-url = {lab.www.nginx}/reports/old.json")
+    series.create("--url", f"{lab.www.nginx}/reports/moved", at=["told"])
+    assert series.tick() == 1
+    reports = pathlib.Path(lab.www.root, "reports")
+    (reports / "old.json").unlink()
+    series.create(at=["reports/moved"])
+    assert series.tick() == 2
+    assert json.loads((reports / "reports/old.json").read_text())["Site"] == "berlin" and not (reports / "old.json").exists()
+
+
 def test_stick(lab):
     """The site has no URL, and its window is closed."""
     series = Series(lab, "usb", more=f"bundle-usb = yes\nbundle-window = {closed_window()}")

@@ -1,6 +1,6 @@
 // site ls: one table from the reports of many sites (docs/decisions/0099).
 
-#include <set>
+#include <algorithm>
 
 #include "core/base/amount.h"
 #include "core/model/volume_mirror.h"
@@ -16,14 +16,13 @@ namespace {
 
 // Reports alone do not tell a site that has missed its own file from one that is pinned.
 void warn_of_uncompared_sites(const Console& console, const std::vector<fleet::SiteRow>& sites) {
-  std::set<std::string> sequences;
-  for (const fleet::SiteRow& site : sites) {
-    if (!site.has_bundle && site.state > fleet::SiteState::kBehind) sequences.insert(site.sequence);
-  }
-  if (sequences.size() < 2) return;
-  console.warn(
-      "WARNING: the sequences differ. To see all sites that are behind, name the\n"
-      "directory with each SITE.bundle in --bundles.\n");
+  const auto count = std::ranges::count_if(sites, [](const fleet::SiteRow& site) {
+    return !site.has_bundle && site.state > fleet::SiteState::kBehind;
+  });
+  if (count == 0) return;
+  console.warn("WARNING: cannot tell whether " + std::to_string(count) +
+               (count == 1 ? " site is" : " sites are") +
+               " behind. Name the directory with each\nSITE.bundle in --bundles.\n");
 }
 
 }  // namespace
