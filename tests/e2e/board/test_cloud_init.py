@@ -1,5 +1,6 @@
 """The files of `site create` on a stock system, with real cloud-init and no internet."""
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -103,3 +104,47 @@ def test_wifi_and_a_late_package(lab, laptop):
     assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country NO"
     assert {os.path.dirname(path) for path in files_with(board, "hush:")} == {"boot/firmware", "etc/NetworkManager/system-connections"}
     board.power_off()
+
+
+def boot_with(board, settings):
+    (board.boot / "edgeswarm.conf").write_text(settings)
+    board.power_on()
+    wait_for("NetworkManager", lambda: "wlan0" in board.run("nmcli", "connection").stdout and board.is_responding(), 90, 0.3)
+
+
+def wifi_and_keys(board):
+    """Also switches the board off."""
+    fields = "802-11-wireless.ssid,802-11-wireless-security.psk"
+    (profile,) = [name for name in board.sh("LC_ALL=C.UTF-8 nmcli -g NAME connection").splitlines() if "wlan0" in name]
+    shown = board.sh(f"LC_ALL=C.UTF-8 nmcli -s -e no -g {fields} connection show '{profile}'").splitlines()
+    keys = board.sh("cat /root/.ssh/authorized_keys").split("\n")
+    board.power_off()
+    return shown, [key for key in keys if key]
+
+
+def test_edited_card(lab, laptop):
+    """Only the lines that have changed act, and a file that is empty or invalid changes nothing."""
+    create(laptop, f"--package {laptop.package} -o yard yard y={PREFIX}.{len(lab.boards) + 1}/24", "")
+    laptop.sh("ssh-keygen -qt ed25519 -N '' -f new; ssh-keygen -qt ed25519 -N '' -f guest")
+    old, new, guest = (pathlib.Path(laptop.directory, f"{name}.pub").read_text().strip() for name in ("key", "new", "guest"))
+    board = StockBoard(lab, "y", laptop, f"{laptop.directory}/yard/y").power_on()
+    wait_for_reboot(board)
+    wait_for("the cluster", lambda: board.get("/info")["Swarm"]["ControlAvailable"], 90)
+    board.sh(f"echo '{guest}' >>/root/.ssh/authorized_keys")
+    board.power_off()
+    settings = (board.boot / "edgeswarm.conf").read_text().replace(old, new) + "wifi-country = DE\nwifi-ssid = Café 1\n"
+    password = " back\\slash;"
+    boot_with(board, f'{settings}wifi-password = "{password}"\n')
+    assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country DE"
+    assert laptop.sh(f"ssh -o IdentitiesOnly=yes -i new root@{board.ip} uname -n") == "y"
+    assert board.sh("nmcli -s -e no -g 802-11-wireless-security.psk connection show site-wlan0 | tr ' ' _") == password.replace(" ", "_")
+    board.sh("nmcli connection modify site-wlan0 wifi-sec.psk set-by-hand")
+    assert wifi_and_keys(board) == (["Café 1", "set-by-hand"], [guest, new])
+    settings = settings.replace("Café 1", "12;34;")
+    for text in ("", f"{settings}wifi-password = short\n"):
+        boot_with(board, text)
+        assert wifi_and_keys(board) == (["Café 1", "set-by-hand"], [guest, new])
+    boot_with(board, f'{settings}wifi-password = "{password}"\n')
+    assert wifi_and_keys(board) == (["12;34;", "set-by-hand"], [guest, new])
+    boot_with(board, f"{settings}wifi-password = none\n")
+    assert wifi_and_keys(board)[0] == ["12;34;"]

@@ -10,6 +10,7 @@
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/site/provision_changes.h"
 #include "services/shared/config/board_files.h"
 #include "services/shared/config/config_file.h"
 
@@ -44,12 +45,20 @@ Status put_board_file(const std::string& directory, const config::BoardFile& fil
 Result<int> provision(Call& call) {
   std::string path;
   std::string directory = "/run";
+  bool has_only_changes = false;
   Syntax syntax(call, {"provision --config /boot/firmware/edgeswarm.conf"});
   declare_config(syntax, path);
   syntax.text(directory, "output", "DIR", "Write the files below DIR (default /run)");
+  syntax.flag(has_only_changes, "changes",
+              "On Raspberry Pi OS: apply only the edited lines for Wi-Fi and SSH");
   if (const auto code = syntax.parse()) return *code;
 
   if (path.empty()) path = config::kDefaultConfigFile;
+  if (has_only_changes) {
+    if (directory != "/run") return syntax.usage_error("--changes takes no --output");
+    ES_CHECK(site::provision_changes(path));
+    return kExitSuccess;
+  }
   config::Settings settings;
   std::vector<Error> errors;
   auto problems = config::apply_config_file(path, settings);

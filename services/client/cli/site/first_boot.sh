@@ -65,6 +65,23 @@ dpkg --install "$package"
 systemctl enable edgeswarm.service
 edgeswarm doctor --fix || true # enables the memory controller
 
+# Somebody who cannot log in corrects the Wi-Fi or a key on the card. This applies the edited lines at each boot.
+{ printf 'ssh-key %s\n' "$@"; echo "wifi-country $country"; } | replace /etc/edgeswarm.applied
+replace /etc/systemd/system/edgeswarm-card.service <<UNIT
+[Unit]
+Description=Apply the edited Wi-Fi and ssh keys of edgeswarm.conf
+ConditionFileIsExecutable=/usr/bin/edgeswarm
+RequiresMountsFor=$boot
+Before=NetworkManager.service ssh.service
+[Service]
+Type=oneshot
+ExecStart=/usr/bin/edgeswarm provision --changes
+TimeoutStartSec=1min
+[Install]
+WantedBy=multi-user.target
+UNIT
+systemctl enable edgeswarm-card.service
+
 # FAT has no owners, so without a mask all users could read the secrets.
 [ ! -e /etc/fstab ] || sed -E "/mask=/!s|^(\S+\s+$boot\s+vfat\s+\S+)|\1,fmask=0077|" /etc/fstab | replace /etc/fstab
 # With a link, the daemon erases the only copy of its token.
