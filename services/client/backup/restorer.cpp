@@ -39,7 +39,9 @@ constexpr Duration kMaxBackupClockLead = minutes(1);
 
 Error board_is_member() {
   return precondition(
-      "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first");
+      "this board is in a cluster; to give its services the data of the backup, run `edgeswarm "
+      "volume restore FILE VOLUME...`; to replace the cluster, restore on a fresh board, or run "
+      "`edgeswarm leave` first");
 }
 
 // Two backups of an idle cluster have the same state, but not the same time.
@@ -214,9 +216,13 @@ Status Restorer::import_beside(const ListedVolume& volume, const std::string& re
   if (has_finished_) return {};
   const std::string name = volume.other_name(".restored-");
   const Status imported = import_volume(volume, name, "", volume.saved.name);
+  const std::string advice =
+      volume.saved.is_bind ? ""
+                           : " To use the backup's, run `edgeswarm volume restore --from-volume " +
+                                 name + " " + volume.saved.name + "`.";
   if (imported.ok() || imported.error().code == Errc::kConflict)
     say("The backup's copy of " + volume.title() + " is on this node as volume " + name + ": " +
-        reason + ".");
+        reason + "." + advice);
   else
     warn("cannot import " + volume.title() + " (" + imported.error().message +
          "), and it is not needed: " + reason + "; `edgeswarm backup extract` gets it");

@@ -42,7 +42,12 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
   });
   if (copies.empty()) return std::optional<schema::VolumeOverview>();
   std::vector<std::string> hostnames;
-  for (const schema::VolumeOverview& copy : copies) hostnames.push_back(copy.node);
+  for (const schema::VolumeOverview& copy : copies) {
+    // A node that was removed keeps its name here, which a new one may have by now.
+    const bool is_unique =
+        std::ranges::count(copies, copy.node, &schema::VolumeOverview::node) == 1;
+    hostnames.push_back(is_unique ? copy.node : copy.node + " (" + copy.node_id.to_string() + ")");
+  }
   const std::string where = joined_with(hostnames, ", ");
   if (!node.empty()) {
     std::erase_if(copies, [&](const auto& one) { return !is_on_node(one, node); });

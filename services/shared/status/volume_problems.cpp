@@ -125,9 +125,17 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
                        "on " + volume.node + ": lsblk");
   }
   check_failover(volume, found);
-  if (volume.set_aside && !is_former_mirror && !volume.failed_over_from)
+  const std::string original = volume.original_name.value_or("");
+  if (volume.set_aside == SetAsideReason::kRestored)
     found.warn("copy-set-aside",
-               "it is another copy of volume " + volume.original_name.value_or("") +
+               "it has a backup's data of volume " + original +
+                   ", which the services do not use; to give it to them, run `edgeswarm volume "
+                   "restore --from-volume " +
+                   volume.name + " " + original + "`, or else remove it",
+               "edgeswarm volume rm {}");
+  else if (volume.set_aside && !is_former_mirror && !volume.failed_over_from)
+    found.warn("copy-set-aside",
+               "it is another copy of volume " + original +
                    ", and may have data that this lacks; mount it, or remove it",
                "edgeswarm volume rm {}");
   if (is_former_mirror) {

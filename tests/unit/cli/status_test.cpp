@@ -260,6 +260,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Volumes/0": {"Absent": true, "Fault": "hung"}})", "!volume-damaged"},
       {R"({"/Volumes/0": {"Name": "old", "OriginalName": "db", "SetAside": "abandoned"}})",
        "copy-set-aside", "copy of volume db,"},
+      {R"({"/Volumes/0": {"Name": "old", "OriginalName": "db", "SetAside": "restored"}})",
+       "copy-set-aside", "`edgeswarm volume restore --from-volume old db`"},
       {R"({"/Volumes/0/Mirrors/0/Difference": "a file differs"})", "mirror-differed"},
       {R"({"/Volumes/0/SoundCopies": {"db": "a", "wal": "b"}})", "!volume-damaged",
        "`edgeswarm volume rm a b`", "edgeswarm volume restore --from-volume a db b wal"},
