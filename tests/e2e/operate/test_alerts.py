@@ -188,6 +188,9 @@ def test_summary_after_uplink_outage(lab, hooks, team):
         # The message that fails first may be one about the end of an earlier test.
         wait_for("its begin", lambda: any(one["Name"] == "brief" for one in lab["m1"].get("/edgeswarm/v1/history")), 60)
         wait_problem(lab["m1"], "alert-failed", "team")
+        # A problem that ends before the receiver's delay is never posted.
+        due = time.monotonic() + DELAY_S + MAX_LATENESS_S
+        wait_for("a problem that is due", lambda: time.monotonic() > due and lab["m1"].get("/edgeswarm/v1/history"), 60, 0.5)
         lab["m1"].es("service", "rm", "brief")
         wait_for("its end", lambda: any(one["Name"] == "brief" and "EndedAt" in one for one in lab["m1"].get("/edgeswarm/v1/history")), 60)
     assert "This is a summary" in hooks.wait_for(TEAM, "RESOLVED service brief: ", since, 90).body

@@ -23,7 +23,7 @@ READS = {*"""/_ping /version /info /events /metrics /plugins /system/df /swarm /
              /networks /networks/{} /volumes /volumes/{} /nodes /nodes/{}
              /services /services/{} /services/{}/logs /tasks /tasks/{} /tasks/{}/logs""".split(),
          *(f"/edgeswarm/v1/{name}" for name in
-           "overview overview/local history readings readings/{}/history running-tasks/{} stacks/{}/logs".split())}
+           "overview overview/local overview/losses history readings readings/{}/history running-tasks/{} stacks/{}/logs".split())}
 
 
 def all_routes():
