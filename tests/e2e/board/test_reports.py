@@ -129,6 +129,8 @@ def test_table(lab, tmp_path):
     code, table = run_in_terminal([lab.binary, "site", "ls", tmp_path], "", os.environ)
     assert sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s < TIMEOUT_SCALE
     assert code == 1 and all(len(line) <= 80 and line.isprintable() and "漢" not in line for line in table.splitlines()), table[:3000]
+    table, _, warning = table.partition("WARNING: ")
+    assert "cannot tell whether 1000 sites are behind" in warning
     states = {}
     for name, state, *_ in (line.split() for line in table.splitlines()[1:] if line[0] != " "):
         states.setdefault(state, set()).add(name)
