@@ -1,8 +1,5 @@
 #include "services/client/cli/site/provision_changes.h"
 
-#include <glob.h>
-#include <pwd.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <vector>
@@ -22,7 +19,7 @@ using Lines = std::vector<std::string>;
 
 // It has a line "KEY VALUE" for each setting that was applied; first_boot.sh begins it.
 constexpr const char* kAppliedSettingsFile = "/etc/edgeswarm.applied";
-constexpr const char* kWifiProfilePrefix = "/etc/NetworkManager/system-connections/site-wlan0-";
+constexpr const char* kProfileDirectory = "/etc/NetworkManager/system-connections/";
 constexpr const char* kRadioStateFile = "/var/lib/NetworkManager/NetworkManager.state";
 constexpr size_t kMaxEditedFileBytes = 1 << 20;
 constexpr const char* kNewWifiProfile =
@@ -82,13 +79,16 @@ void set_wifi_passphrase(Lines& profile, const std::string& password) {
   set_key_in(profile, "wifi-security", "psk", escaped);
 }
 
+// Returns an empty path if the card has made none.
 std::string find_wifi_profile() {
-  glob_t found{};
-  const bool has_one =
-      glob((std::string(kWifiProfilePrefix) + "*.nmconnection").c_str(), 0, nullptr, &found) == 0;
-  const std::string path = has_one ? found.gl_pathv[0] : "";
-  globfree(&found);
-  return path;
+  os::DirectoryReader reader{std::string(kProfileDirectory)};
+  if (!reader) return {};
+  while (const dirent* const entry = reader.next()) {
+    const std::string name = entry->d_name;
+    if (name.starts_with("site-wlan0-") && name.ends_with(".nmconnection"))
+      return kProfileDirectory + name;
+  }
+  return {};
 }
 
 class CardChanges {
@@ -101,8 +101,7 @@ class CardChanges {
     for (const std::string& key : board_.ssh_keys) wanted.push_back("ssh-key " + key);
     const Lines before = applied_lines("ssh-key");
     if (wanted == before) return {};
-    const passwd* const root = getpwuid(0);
-    const std::string directory = std::string(root != nullptr ? root->pw_dir : "/root") + "/.ssh";
+    const std::string directory = "/root/.ssh";
     ES_CHECK(os::make_directories(directory, 0700));
     ES_TRY(Lines keys, read_lines_of(directory + "/authorized_keys"));
     std::erase_if(keys, [&](const std::string& key) {
@@ -128,7 +127,7 @@ class CardChanges {
     if (is_new || !is_applied(name)) set_wifi_name(profile, board_.wifi_ssid);
     if (is_new || !is_applied(password)) set_wifi_passphrase(profile, board_.wifi_password);
     if (is_new) {
-      path = std::string(kWifiProfilePrefix) + "card.nmconnection";
+      path = std::string(kProfileDirectory) + "site-wlan0-card.nmconnection";
       ES_TRY(Lines radio, read_lines_of(kRadioStateFile));
       set_key_in(radio, "main", "WirelessEnabled", "true");
       ES_CHECK(write_lines_to(kRadioStateFile, radio, 0644));
