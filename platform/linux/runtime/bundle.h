@@ -30,7 +30,7 @@ struct BundleContext {
 // this kernel would refuse. `proc`: where procfs is mounted.
 Labels default_network_sysctls(const std::string& proc);
 
-// Reads the host info. The context keeps references to the arguments.
+// Reads the host info. The context keeps references to `options` and `cgroups`.
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
                                   const OciRuntime& oci_runtime);
 

@@ -12,7 +12,7 @@ namespace es::client::channel {
 struct ChannelOptions {
   config::Settings settings;
   std::string config_error;   // of a wrong line of its file that stops all channels
-  bool is_scheduled = false;  // a run of the timer: only on a manager, and only inside the window
+  bool is_scheduled = false;  // a run of the timer, which also repairs a dead daemon
   bundles::InstallOptions install;
   std::string name;           // of the only channel to check; empty: all
   bool is_url_given = false;  // ask only settings.bundle_urls, whatever bundles have set
