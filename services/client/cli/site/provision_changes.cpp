@@ -91,6 +91,16 @@ std::string find_wifi_profile() {
   return {};
 }
 
+// sshd takes the home directory from this file, too. See passwd(5).
+std::string home_of_root() {
+  for (const std::string& line : read_lines_of("/etc/passwd").value_or({})) {
+    if (!line.starts_with("root:")) continue;
+    const std::string without_shell = line.substr(0, line.rfind(':'));
+    return without_shell.substr(without_shell.rfind(':') + 1);
+  }
+  return "/root";
+}
+
 class CardChanges {
  public:
   CardChanges(const config::BoardSettings& board, Lines applied)
@@ -101,7 +111,7 @@ class CardChanges {
     for (const std::string& key : board_.ssh_keys) wanted.push_back("ssh-key " + key);
     const Lines before = applied_lines("ssh-key");
     if (wanted == before) return {};
-    const std::string directory = "/root/.ssh";
+    const std::string directory = home_of_root() + "/.ssh";
     ES_CHECK(os::make_directories(directory, 0700));
     ES_TRY(Lines keys, read_lines_of(directory + "/authorized_keys"));
     std::erase_if(keys, [&](const std::string& key) {
