@@ -1,14 +1,10 @@
 # The client, which the presets client-* build in place of everything else (decision 0065). Some of these files also have
 # functions for the daemon; the linker drops those before it looks for what they call.
 
-# client_library(NAME DIRECTORY PATTERN... [EXCEPT regex]): the objects of the files DIRECTORY/PATTERN.cpp.
+# client_library(NAME DIRECTORY PATTERN...): the objects of the files DIRECTORY/PATTERN.cpp.
 function(client_library name directory)
-  cmake_parse_arguments(arg "" "EXCEPT" "" ${ARGN})
-  list(TRANSFORM arg_UNPARSED_ARGUMENTS REPLACE ".+" "${CMAKE_SOURCE_DIR}/${directory}/\\0.cpp")
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
-  if(arg_EXCEPT)
-    list(FILTER sources EXCLUDE REGEX "/(${arg_EXCEPT})\\.cpp$")
-  endif()
+  list(TRANSFORM ARGN REPLACE ".+" "${CMAKE_SOURCE_DIR}/${directory}/\\0.cpp" OUTPUT_VARIABLE patterns)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${patterns})
   add_library(client_${name} OBJECT)
   es_add_sources(client_${name} ${sources})
   es_own_target(client_${name})
@@ -30,8 +26,7 @@ client_library(platform platform/linux
 client_library(shared services/shared
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/key_list bundle/manifest upgrade/board_trust bundle/sealing upgrade/programs upgrade/systems upgrade/transfer)
-client_library(cli services/client console/* engine/* spec/* progress/* compose/* stack/* backup/* bundles/* doctor/report doctor/site
-  fleet/* dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|network_adoption|installer|directory_source|scheduled_run|site_apply")
+client_library(cli services/client *)
 
 add_subdirectory(services/shared/version)
 add_subdirectory(services/client/dashboard/page)

@@ -2,11 +2,12 @@
 
 #include "core/wire/backup_stream.h"
 #include "platform/linux/crypto/self_test.h"
-#include "services/client/backup/scheduled_run.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/cli.h"
 #include "services/daemon/host/memory_lock.h"
 #include "services/daemon/run.h"
+#include "services/onboard/backup/scheduled_run.h"
+#include "services/onboard/commands/table.h"
 
 extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
 
@@ -42,5 +43,5 @@ int main(int argc, char** argv) {
     static_cast<void>(es::daemon::lock_memory().ok());
     return es::client::backup::run_scheduled_backup();
   }
-  return es::client::cli::run(argc, argv, kDaemon);
+  return es::client::cli::run(argc, argv, kDaemon, &es::client::cli::kOnboard);
 }

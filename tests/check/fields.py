@@ -16,7 +16,7 @@ PLAIN_ENUMS = ("Errc", "layers::DeltaRecord", "layers::TarEntry::Kind", "mirrors
                "transport::FrameKind", "wire::WireType")
 FORMAT_CONSTANTS = r"k\w*(?:Record|RecordPrefix|Field|AssociatedData)|k(?:Delta|Backup|KeyList|BootState)?Magic|k(?:Query|Reply)Kind"
 # The field lists here are documents in JSON. Those of services/daemon are Docker's.
-JSON_DIRECTORIES = ("services/shared/", "services/client/")
+JSON_DIRECTORIES = ("services/shared/", "services/client/", "services/onboard/")
 
 
 def read_layouts(program):

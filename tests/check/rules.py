@@ -59,11 +59,13 @@ CLIENT = {
     "backup": {"console", "engine", "progress"},
     "bundles": {"console", "engine", "progress", "compose", "stack"},
     "fleet": {"console", "engine", "bundles"},
-    "channel": {"console", "engine", "progress", "bundles", "fleet"},
     "doctor": {"console", "engine"},
     "dashboard": {"console", "engine"},
 }
 CLIENT["cli"] = set(CLIENT)
+# These may also include all of the client.
+ONBOARD = {"adoption": set(), "backup": set(), "doctor": set(), "updater": set()}
+ONBOARD["commands"] = set(ONBOARD)
 
 
 def in_group(group, modules):
@@ -74,6 +76,8 @@ def in_group(group, modules):
 SERVICES = {f"shared/{module}": in_group("shared", others) for module, others in SHARED.items()}
 for _group, _table in (("daemon", DAEMON), ("client", CLIENT)):
     SERVICES |= {f"{_group}/{module}": in_group(_group, others) | in_group("shared", SHARED) for module, others in _table.items()}
+SERVICES |= {f"onboard/{module}": in_group("onboard", others) | in_group("client", CLIENT) | in_group("shared", SHARED)
+             for module, others in ONBOARD.items()}
 SERVICES["daemon/shim"] = set()  # a program of its own, without a C library
 SERVICES["daemon"] = in_group("shared", SHARED) | in_group("daemon", set(DAEMON) - {"shim"})  # all other files of that directory
 SERVICES["main.cpp"] = set(SERVICES)  # joins the daemon and the command line into one program
@@ -276,7 +280,7 @@ def namespace_violations(path, code):
     parts = path.split("/")
     if parts[0] != "services" or len(parts) < 3:
         return
-    expected = "es::" + (parts[2] if parts[1] == "shared" else parts[1])
+    expected = "es::" + {"shared": parts[2], "onboard": "client"}.get(parts[1], parts[1])  # onboard is a part of the command line
     for match in re.finditer(r"^namespace (es\b[\w:]*) \{", code, flags=re.M):
         # A specialisation of a template of es::json must stand in that namespace.
         if not f"{match[1]}::".startswith(f"{expected}::") and match[1] != "es::json":

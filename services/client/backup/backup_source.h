@@ -1,6 +1,6 @@
 #pragma once
-// The two places from which a backup is made: a running manager, and the data directory of one
-// that does not start. A part that cannot be read is recorded with its error, and the others follow.
+// Makes a backup from a running manager. A part that cannot be read is recorded with its error, and the
+// others follow.
 
 #include <string>
 
@@ -19,11 +19,5 @@ struct Selection {
 // `base` is that of `out`; null for a full file. Errors: those of `out`, and of the request for the state.
 Status copy_cluster(const Console& console, const std::string& endpoint, Selection selection,
                     BackupReader* base, BackupWriter& out);
-
-// Writes nothing to `directory`, and asks for the unlock key if it needs one. Errors: those of
-// `out`; kConflict if a daemon uses it; kPrecondition if it is not a manager's; kCorrupt or kIo if
-// no state is readable; kInvalid.
-Status copy_data_directory(const Console& console, const std::string& directory,
-                           Selection selection, BackupWriter& out);
 
 }  // namespace es::client::backup

@@ -82,8 +82,9 @@ Result<std::string> default_endpoint(const std::string& host) {
 }
 
 int run_command(const Command& command, std::vector<std::string> words, const std::string& host,
-                Console& console, const Command* daemon) {
+                Console& console, const Command* daemon, const Onboard* onboard) {
   Call call{command, std::move(words), console, "", daemon};
+  call.onboard = onboard;
   if (command.is_client) {
     auto endpoint = default_endpoint(host);
     if (!endpoint.ok()) return global_usage_error(console, endpoint.error().message);
@@ -110,7 +111,7 @@ void redact_join_tokens(int argc, char** argv) {
 }  // namespace
 
 int dispatch(std::vector<std::string> words, const std::string& host, Console& console,
-             const Command* daemon_command) {
+             const Command* daemon_command, const Onboard* onboard) {
   const auto globals = extract_global_flags(words);
   if (!globals.ok()) return global_usage_error(console, globals.error().message);
   // `help service create` is `service create --help`.
@@ -139,15 +140,15 @@ int dispatch(std::vector<std::string> words, const std::string& host, Console& c
   if (command == nullptr) return unknown_command(console, name, words);
   if (asks_for_help) words = {"--help"};
   words.insert(words.begin(), globals->begin(), globals->end());
-  return run_command(*command, std::move(words), host, console, daemon_command);
+  return run_command(*command, std::move(words), host, console, daemon_command, onboard);
 }
 
-int run(int argc, char** argv, const Command& daemon) {
+int run(int argc, char** argv, const Command& daemon, const Onboard* onboard) {
   Console console = system_console();
   const char* const host = std::getenv("EDGESWARM_HOST");
   std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
   redact_join_tokens(argc, argv);
-  return dispatch(std::move(words), host == nullptr ? "" : host, console, &daemon);
+  return dispatch(std::move(words), host == nullptr ? "" : host, console, &daemon, onboard);
 }
 
 }  // namespace es::client::cli

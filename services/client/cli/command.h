@@ -14,6 +14,7 @@
 namespace es::client::cli {
 
 struct Call;
+struct Onboard;
 
 struct Command {
   std::string_view name;     // "node ls"
@@ -52,6 +53,7 @@ struct Call {
   std::optional<std::string> context = {};
   // The context with several boards whose manager the endpoint is; empty if there is none.
   std::string failover_context = {};
+  const Onboard* onboard = nullptr;  // null in the program for laptops
 };
 
 }  // namespace es::client::cli

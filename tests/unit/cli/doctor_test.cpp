@@ -5,7 +5,7 @@
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
 #include "services/client/console/board_text.h"
-#include "services/client/doctor/report.h"
+#include "services/onboard/doctor/checks.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::client {

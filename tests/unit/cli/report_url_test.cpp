@@ -1,6 +1,6 @@
 // Where a site sends its report after a bundle has moved its channel.
 
-#include "services/client/channel/report_url.h"
+#include "services/onboard/updater/report_url.h"
 
 #include "doctest/doctest.h"
 

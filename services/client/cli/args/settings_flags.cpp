@@ -39,4 +39,13 @@ void declare_config(Syntax& syntax, std::string& path) {
   syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
 }
 
+Result<config::Settings> read_settings_leniently(const Console& console, const std::string& path) {
+  config::Settings settings;
+  if (path.empty()) return settings;
+  ES_TRY(const auto problems, config::apply_config_file(path, settings));
+  for (const config::ConfigError& problem : problems)
+    console.warn("WARNING: " + one_line(path + ": " + problem.message) + "\n");
+  return settings;
+}
+
 }  // namespace es::client::cli

@@ -17,4 +17,9 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to);
 // was not used and config::kDefaultConfigFile does not exist.
 void declare_config(Syntax& syntax, std::string& path);
 
+// Returns the settings of the file at `path`, or the defaults if that is empty. Invalid lines cause
+// only a warning, because a bundle may contain the version that knows their keys. Errors: those of
+// the file.
+Result<config::Settings> read_settings_leniently(const Console& console, const std::string& path);
+
 }  // namespace es::client::cli

@@ -17,6 +17,7 @@
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/passphrase.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/onboard.h"
 #include "services/client/console/listing.h"
 #include "services/client/console/output_file.h"
 #include "services/client/engine/archive_upload.h"
@@ -169,6 +170,8 @@ Result<int> backup_create(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
     return syntax.usage_error("--bind-volumes works neither with --no-volumes nor with --data-dir");
+  if (!directory.empty() && call.onboard == nullptr)
+    return needs_board("a backup of a data directory");
   const bool is_standard_output = paths[0] == "-";
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
@@ -190,8 +193,9 @@ Result<int> backup_create(Call& call) {
     };
     ES_TRY(auto records, backup::SealedWriter::open(sink, passphrase.view()));
     backup::BackupWriter out(std::move(records));
-    ES_CHECK(directory.empty() ? copy_cluster(call.console, call.endpoint, selection, nullptr, out)
-                               : copy_data_directory(call.console, directory, selection, out));
+    ES_CHECK(directory.empty()
+                 ? copy_cluster(call.console, call.endpoint, selection, nullptr, out)
+                 : call.onboard->copy_data_directory(call.console, directory, selection, out));
     parts = out.parts();
     return out.finish();
   };

@@ -10,19 +10,16 @@
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/delta.h"
 #include "services/client/bundles/image_packing.h"
-#include "services/client/bundles/installer.h"
 #include "services/client/bundles/key_files.h"
-#include "services/client/bundles/key_list_update.h"
 #include "services/client/bundles/least_version.h"
-#include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
-#include "services/client/channel/channels.h"
 #include "services/client/cli/args/alert_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/onboard.h"
 #include "services/client/cli/remote/run_on_board.h"
 #include "services/client/console/human.h"
 #include "services/client/console/inspect.h"
@@ -33,22 +30,10 @@
 #include "services/client/stack/bind_sources.h"
 #include "services/shared/config/config_file.h"
 #include "services/shared/upgrade/board_trust.h"
-#include "services/shared/upgrade/programs.h"
-#include "services/shared/upgrade/series.h"
 
 namespace es::client::cli {
 
 namespace {
-
-// Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
-Result<config::Settings> settings_in(const Console& console, const std::string& path) {
-  config::Settings settings;
-  if (path.empty()) return settings;
-  ES_TRY(const auto problems, config::apply_config_file(path, settings));
-  for (const config::ConfigError& problem : problems)
-    console.warn("WARNING: " + one_line(path + ": " + problem.message) + "\n");
-  return settings;
-}
 
 // A release has its crun beside edgeswarm.
 Status add_programs(const std::vector<std::string>& programs, const std::vector<std::string>& cruns,
@@ -204,12 +189,14 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
          (shared.empty() ? "" : "\nShared files:\n" + shared);
 }
 
-bool is_url(const std::string& source) { return source.find("://") != source.npos; }
-
-// `source`: a file, a URL, or empty for the channels of the board.
-Result<int> apply_over_ssh(const Call& call, std::string flags, const std::string& config,
-                           const std::string& source) {
-  if (is_url(source)) {
+Result<int> apply_over_ssh(const Call& call, const ApplyRequest& request) {
+  const std::string& source = request.source;
+  const std::string& config = request.config_path;
+  const std::string flags = std::string(request.reapplies ? " --again" : "") +
+                            (request.is_local ? " --local" : "") +
+                            (request.is_scheduled ? " --scheduled" : "") +
+                            (request.name.empty() ? "" : " --name " + request.name);
+  if (request.has_url()) {
     ES_TRY(const registry::Url url, registry::Url::parse(source));
     if (!url.user_info.empty())
       return invalid(
@@ -224,41 +211,6 @@ Result<int> apply_over_ssh(const Call& call, std::string flags, const std::strin
     return invalid(source +
                    " has its images in other files; give its URL, or create it without --shared");
   return run_on_board(call, flags, config, source);
-}
-
-// The timer runs on every board, so it does not warn of wrong lines each time.
-Status read_apply_settings(const Console& console, const std::string& path,
-                           channel::ChannelOptions& to) {
-  if (!to.is_scheduled || path.empty()) {
-    ES_TRY(to.settings, settings_in(console, path));
-  } else {
-    ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
-    for (const config::ConfigError& problem : problems) {
-      if (problem.stops == config::ConfigError::Stops::kChannels)
-        to.config_error = path + ": " + problem.message;
-    }
-  }
-  to.settings.registries.proxies = registry::Proxies::from_environment();
-  to.settings.registries.resolver = {to.settings.run_dir, to.settings.data_dir};
-  return {};
-}
-
-Result<int> apply_file(Call& call, const std::string& path, const std::string& name,
-                       const channel::ChannelOptions& options) {
-  EngineClient engine(call.endpoint);
-  ES_TRY(const auto file, bundles::open_trusted(engine, options.settings, path));
-  const bundle::Manifest& manifest = file.header().manifest;
-  if (!name.empty() && name != manifest.name) return bundles::other_series(path, manifest, name);
-  const bool may_roll_out = !options.install.is_local && upgrade::has_only_upgrade(file.header());
-  const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
-  if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
-    Call roll_out{call.command, {"--", path}, call.console, call.endpoint};
-    ES_CHECK(upgrade_cluster(roll_out));
-    ES_CHECK(bundles::record_applied(engine, manifest.name, upgrade::bundle_id(file.header())));
-    return kExitSuccess;
-  }
-  ES_CHECK(bundles::install(call.console, engine, file, options.install));
-  return kExitSuccess;
 }
 
 // After a forgotten flag, the last word may be a key or an archive. The suffix alone is enough, so
@@ -376,7 +328,7 @@ Result<int> bundle_inspect(Call& call) {
   ES_CHECK(file.verify());
   call.console.out(bundle_text(
       file.header(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
-  const auto settings = settings_in(call.console, config);
+  const auto settings = read_settings_leniently(call.console, config);
   if (config.empty() || !settings.ok()) return kExitSuccess;
   const bundle::Trust trust = upgrade::read_trust(*settings, settings->data_dir);
   const auto accepted = trust.check(file.header().signer, file.header().manifest.key_list.text);
@@ -389,50 +341,29 @@ Result<int> bundle_inspect(Call& call) {
 }
 
 Result<int> bundle_apply(Call& call) {
-  std::string config;
-  std::string name;
-  channel::ChannelOptions options;
-  bundles::InstallOptions& install = options.install;
+  ApplyRequest request;
+  std::string& name = request.name;
   Syntax syntax(call, {"bundle apply /mnt/a.bundle",
                        "bundle apply --name shop https://example.com/shop.bundle", "bundle apply"});
-  syntax.flag(install.reapply, "again",
+  syntax.flag(request.reapplies, "again",
               "Apply the last bundle again, after it has failed or its stacks were removed");
   syntax.value("name", "NAME", "Accept only bundles of this name (default for a URL: \"default\")",
                [&name](const std::string& text) { return bundle::check_bundle_name(name = text); });
-  syntax.flag(install.is_local, "local", "Give only this node the bundle's edgeswarm or system");
-  syntax.flag(options.is_scheduled, "scheduled",
+  syntax.flag(request.is_local, "local", "Give only this node the bundle's edgeswarm or system");
+  syntax.flag(request.is_scheduled, "scheduled",
               "For the timer: check each bundle-url, only on a manager and inside bundle-window");
-  declare_config(syntax, config);
+  declare_config(syntax, request.config_path);
   auto& sources = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (options.is_scheduled && (!sources.empty() || install.reapply || install.is_local))
+  if (request.is_scheduled && (!sources.empty() || request.reapplies || request.is_local))
     return syntax.usage_error("--scheduled takes no bundle, --again or --local");
-  const std::string source = sources.empty() ? "" : sources[0];
-  if (is_ssh_endpoint(call.endpoint))
-    return apply_over_ssh(
-        call,
-        std::string(install.reapply ? " --again" : "") + (install.is_local ? " --local" : "") +
-            (options.is_scheduled ? " --scheduled" : "") + (name.empty() ? "" : " --name " + name),
-        config, source);
+  if (!sources.empty()) request.source = sources[0];
+  if (is_ssh_endpoint(call.endpoint)) return apply_over_ssh(call, request);
+  if (call.onboard == nullptr) return needs_ssh("bundle apply");
 
-  ES_CHECK(read_apply_settings(call.console, config, options));
-  // A daemon at a socket that the user has chosen may not be the one that systemd runs.
-  install.is_system_daemon = call.endpoint == kDefaultSocket;
-  install.data_directory = options.settings.data_dir;
-  call.endpoint = configured_endpoint(call.endpoint, options.settings);
-  install.endpoint = call.endpoint;
-  install.keeps_output = options.settings.reports_logs;
-  install.site_name = options.settings.site_name;
-  bundles::adopt_site_name(call.endpoint, options.settings.site_name);
-  if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);
-  auto& urls = options.settings.bundle_urls;
-  if (!sources.empty()) urls = {{name.empty() ? "default" : name, std::vector{source}}};
-  std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });
-  options.name = name;
-  options.is_url_given = !sources.empty();
-  const Result<int> code = channel::apply_channels(call.console, options);
-  if (code.ok() || code.error().code != Errc::kNotFound || !urls.empty()) return code;
-  if (options.is_scheduled) return kExitSuccess;
+  const Result<int> code = call.onboard->apply_bundle(call, request);
+  if (code.ok() || code.error().code != Errc::kNotFound || !sources.empty()) return code;
+  if (request.is_scheduled) return kExitSuccess;
   return syntax.usage_error("missing FILE or URL, and edgeswarm.conf has no bundle-url" +
                             (name.empty() ? "" : " for the name " + name));
 }

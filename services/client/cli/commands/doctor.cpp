@@ -8,10 +8,10 @@
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/onboard.h"
 #include "services/client/cli/remote/board_selection.h"
 #include "services/client/cli/remote/run_on_board.h"
 #include "services/client/doctor/site.h"
-#include "services/client/doctor/this_board.h"
 #include "services/client/engine/contexts.h"
 #include "services/client/engine/endpoint.h"
 
@@ -25,10 +25,10 @@ Result<int> check_boards(Call& call, const std::string& path, DoctorMode mode) {
   const char* const flags = mode == DoctorMode::kFix      ? "--fix"
                             : mode == DoctorMode::kReport ? "--report -"
                                                           : "";
-  const auto check = [&] {
-    return is_ssh_endpoint(call.endpoint)
-               ? run_on_board(call, flags, path)
-               : check_this_board(call.console, call.endpoint, path, mode);
+  const auto check = [&]() -> Result<int> {
+    if (is_ssh_endpoint(call.endpoint)) return run_on_board(call, flags, path);
+    if (call.onboard == nullptr) return needs_ssh("doctor");
+    return call.onboard->check_board(call.console, call.endpoint, path, mode);
   };
   if (!call.context) return check();
 

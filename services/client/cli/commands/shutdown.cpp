@@ -1,10 +1,9 @@
 // `edgeswarm shutdown`: see decision 0032.
 
-#include "services/client/cli/shutdown.h"
-
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/onboard.h"
 #include "services/client/cli/remote/run_on_board.h"
 #include "services/client/engine/endpoint.h"
 
@@ -22,10 +21,11 @@ Result<int> shutdown_node(Call& call) {
   if (cancels && cleans_up) return syntax.usage_error("give only one of --cancel and --clean-up");
   if (is_ssh_endpoint(call.endpoint))
     return run_on_board(call, cancels ? "--cancel" : cleans_up ? "--clean-up" : "", config_path);
-  return shut_down_this_board(call, config_path,
-                              cancels     ? ShutdownMode::kCancel
-                              : cleans_up ? ShutdownMode::kCleanUp
-                                          : ShutdownMode::kStop);
+  if (call.onboard == nullptr) return needs_ssh("shutdown");
+  return call.onboard->shut_down(call, config_path,
+                                 cancels     ? ShutdownMode::kCancel
+                                 : cleans_up ? ShutdownMode::kCleanUp
+                                             : ShutdownMode::kStop);
 }
 
 }  // namespace es::client::cli

@@ -10,6 +10,7 @@
 #include "services/client/cli/for_each_name.h"
 #include "services/client/cli/format/object_list.h"
 #include "services/client/cli/format/task_listing.h"
+#include "services/client/cli/onboard.h"
 #include "services/client/cli/remote/reading_client.h"
 #include "services/client/compose/profiles.h"
 #include "services/client/console/document.h"
@@ -18,7 +19,6 @@
 #include "services/client/engine/registry_auth.h"
 #include "services/client/progress/release_watch.h"
 #include "services/client/progress/wait.h"
-#include "services/client/stack/adoption.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/client/stack/deployment.h"
 #include "services/client/stack/in_place.h"
@@ -128,9 +128,10 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   const auto binds_directory = [](const StackObject& one) {
     return value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels").contains(kCreateHostPathsLabel);
   };
-  if (wants_place ||
-      (is_on_board && !request.is_dry_run && std::ranges::any_of(objects, binds_directory)))
-    ES_CHECK(check_compose_stopped(project));
+  const bool shares_files = wants_place || (is_on_board && !request.is_dry_run &&
+                                            std::ranges::any_of(objects, binds_directory));
+  if (shares_files && call.onboard != nullptr)
+    ES_CHECK(call.onboard->check_compose_stopped(project));
   if (is_on_board && objects.back().kind == kBindKind)
     project.notes.emplace_back(
         "The stack gets copies of the relative paths; --in-place would bind them here");
@@ -145,8 +146,9 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   } else if (ships) {
     ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, options.ship));
   }
+  if (options.adopts && call.onboard == nullptr) return needs_board("--adopt");
   if (options.adopts)
-    ES_CHECK(adopt_project(call.console, call.endpoint, project, request, adopted));
+    ES_CHECK(call.onboard->adopt_project(call.console, call.endpoint, project, request, adopted));
   return submit_release(call.console, engine, call.endpoint, std::move(request));
 }
 

@@ -1,13 +1,15 @@
 #include "services/client/cli/remote/installation.h"
 
 #include <unistd.h>
+#include <uv.h>
+
+#include <climits>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/version_order.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/process.h"
 #include "services/client/cli/remote/run_on_board.h"
 #include "services/client/console/terminal.h"
 #include "services/client/engine/published_release.h"
@@ -140,7 +142,9 @@ Result<std::string> find_package(const std::string& given, const std::string& ve
   if (!given.empty() && !os::DirectoryReader(given)) return given;
   std::vector<std::string> directories{given};
   if (given.empty()) {
-    const std::string program = os::program_path();
+    std::string program(PATH_MAX, '\0');
+    size_t size = program.size();
+    program.resize(uv_exepath(program.data(), &size) == 0 ? size : 0);
     directories = {".", "build/packages", program.substr(0, program.rfind('/'))};
   }
   const std::string name = "edgeswarm_" + architecture + ".deb";

@@ -1,1 +1,0 @@
-es_module(channel DEPS json registry config schema bundle upgrade console engine progress bundles fleet linux)

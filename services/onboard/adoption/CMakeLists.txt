@@ -1,0 +1,1 @@
+es_module(adoption DEPS model json schema console engine compose stack linux)

@@ -1,0 +1,171 @@
+#include "services/onboard/backup/scheduled_run.h"
+
+#include <csignal>
+
+#include "core/base/printable.h"
+#include "core/base/utf8.h"
+#include "core/wire/backup_stream.h"
+#include "core/wire/codec.h"
+#include "platform/linux/os/message_socket.h"
+#include "services/client/backup/backup_source.h"
+#include "services/client/backup/read_ahead.h"
+#include "services/client/backup/summary.h"
+#include "services/client/console/exit_code.h"
+#include "services/client/engine/upgrade.h"
+
+namespace es::client::backup {
+
+namespace {
+
+// The longest silence of the node that stores the backup. Its disk may have to spin up, or to sync.
+constexpr Duration kDestinationTimeout = minutes(10);
+// For the error, and for the warnings. They are stored with the schedule, on the cards of all managers.
+constexpr size_t kMaxRunTextBytes = 1'000;
+
+// The new file is read in its order, so few requests suffice. Of the base, only small parts are read.
+constexpr size_t kNewFileReadAheadBytes = 4 << 20;
+constexpr size_t kBaseReadAheadBytes = 4 << 10;
+
+// Returns BackupFile::gaps, with at most six digits.
+uint32_t gaps_number(const std::vector<ListedPart>& parts) {
+  std::set<std::string> titles;
+  for (const ListedPart& listed : parts) {
+    if (!listed.end.is_sound())
+      titles.insert(listed.part.title() + (listed.end.error.empty() ? ", damaged" : ""));
+  }
+  layers::Checksum checksum;
+  for (const std::string& title : titles) checksum.add(title + "\n");
+  return titles.empty() ? 0 : static_cast<uint32_t>(1 + checksum.value() % 999'999);
+}
+
+class ScheduledRun {
+ public:
+  ScheduledRun(const Console& console, const wire::BackupOrder& order, int socket)
+      : console_(console), order_(order), node_({socket, kDestinationTimeout, nullptr}) {}
+
+  Status make(BackupRun& run) {
+    ES_CHECK(receive_base());  // no volume is read unless the disk is there
+    run.storage_warning = one_line(shortened(storage_warning_, kMaxRunTextBytes / 2));
+    if (!storage_warning_.empty()) console_.warn("WARNING: " + run.storage_warning + "\n");
+    ES_TRY(const std::string header, send_backup(run.size_bytes));
+    const auto parts = verify_stored(header);
+    if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
+    std::string gaps;
+    for (const ListedPart& listed : *parts) {
+      if (!listed.end.is_sound()) gaps += "; " + incomplete_text(listed);
+    }
+    ES_CHECK(send(wire::BackupKeep{gaps_number(*parts), base_ != nullptr}));
+    ES_TRY(run.file, node_.receive());
+    return gaps.empty() ? Status() : unavailable("wrote " + run.file + gaps);
+  }
+
+ private:
+  Status send(const wire::BackupRequest& request) const {
+    return node_.send(wire::encode(request));
+  }
+
+  // The node must not choose the cost, which would be memory of a manager.
+  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base) const {
+    const auto request = [is_base](uint64_t offset, uint64_t size_bytes) {
+      return wire::encode<wire::BackupRequest>(wire::BackupRead{is_base, offset, size_bytes});
+    };
+    const ReadAhead file(node_, request, is_base ? kBaseReadAheadBytes : kNewFileReadAheadBytes);
+    ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost));
+    return std::make_shared<BackupReader>(std::move(records));
+  }
+
+  void warn_of_base(const std::string& fault) {
+    storage_warning_ = fault + "; this backup is a full one";
+  }
+
+  Status receive_base() {
+    wire::BackupOffer offer{.is_checking = true};
+    while (offer.is_checking) {
+      ES_TRY(const std::string message, node_.receive());
+      ES_TRY(offer, wire::decode<wire::BackupOffer>(message));
+    }
+    if (offer.base.empty()) {
+      if (!offer.warning.empty()) warn_of_base(offer.warning);
+      return {};
+    }
+    storage_warning_ = offer.warning;
+    const auto base = open_stored(true);
+    if (const Status listed = base.ok() ? (*base)->list(offer.base_bytes) : base.error();
+        !listed.ok()) {
+      const bool has_other_passphrase = listed.error().code == Errc::kUnauthorized;
+      if (!has_other_passphrase)
+        warn_of_base("the base " + offer.base + ": " + listed.error().message);
+      return {};
+    }
+    // A base without layers and volumes would save nothing, and be one more file to lose.
+    const auto is_useful = [](const ListedPart& listed) { return !listed.end.ranges.empty(); };
+    if (std::ranges::none_of((*base)->parts(), is_useful)) return {};
+    base_ = *base;
+    base_name_ = {offer.base, base_->header()};
+    return {};
+  }
+
+  // Returns the header of the file.
+  Result<std::string> send_backup(uint64_t& size_bytes) const {
+    const auto sink = [&](std::string_view bytes) {
+      size_bytes += bytes.size();
+      return send(wire::BackupAppend{std::string(bytes)});
+    };
+    ES_TRY(auto records, SealedWriter::open(sink, order_.passphrase));
+    std::string header = records.header();
+    BackupWriter out(std::move(records), base_name_);
+    const BackupSpec& spec = order_.spec;
+    ES_CHECK(copy_cluster(console_, order_.api_socket,
+                          {spec.has_images, spec.has_volumes, spec.has_bind_volumes}, base_.get(),
+                          out));
+    ES_CHECK(out.finish());
+    return header;
+  }
+
+  // Does what `backup inspect` does, but takes the node's word for the data of the base.
+  Result<std::vector<ListedPart>> verify_stored(const std::string& header) const {
+    ES_TRY(const auto file, open_stored(false));
+    // The earlier backups have the same passphrase.
+    if (file->header() != header) return corrupt("it is another backup");
+    ES_CHECK(file->verify([this](const BaseName&) { return base_; }));
+    ES_CHECK(tables_of(*file));
+    return file->parts();
+  }
+
+  const Console& console_;
+  const wire::BackupOrder& order_;
+  const os::MessageSocket node_;
+  std::shared_ptr<BackupReader> base_;  // both are set for a differential file
+  std::optional<BaseName> base_name_;
+  std::string storage_warning_;
+};
+
+Status make_backup(const Console& console, const wire::BackupOrder& order, BackupRun& run) {
+  ES_TRY(const os::FileHandle socket,
+         upgrade(EngineClient(order.api_socket), "/edgeswarm/v1/backup/schedule/stream", ""));
+  return ScheduledRun(console, order, socket.get()).make(run);
+}
+
+}  // namespace
+
+int run_scheduled_backup() {
+  std::signal(SIGPIPE, SIG_IGN);
+  const os::MessageSocket parent({wire::kBackupOrderFd, std::nullopt, nullptr});
+  const Result<std::string> message = parent.receive();
+  const auto order = message.ok() ? wire::decode<wire::BackupOrder>(*message) : message.error();
+  if (!order.ok()) return kExitFailure;
+  BackupRun run;
+  Console console = system_console();
+  console.is_terminal = false;
+  console.colours_err = false;
+  console.err = [&run](std::string_view line) {
+    if (run.warnings.size() + line.size() <= kMaxRunTextBytes) run.warnings += line;
+  };
+  if (const Status made = make_backup(console, *order, run); !made.ok())
+    run.error = made.error().message;
+  run.error = shortened(run.error, kMaxRunTextBytes);
+  run.file = shortened(run.file, 255);
+  return parent.send(wire::encode(run)).ok() ? kExitSuccess : kExitFailure;
+}
+
+}  // namespace es::client::backup

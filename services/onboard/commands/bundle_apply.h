@@ -1,0 +1,12 @@
+#pragma once
+// `bundle apply` on a board: reads the settings, and runs the updater.
+
+#include "services/client/cli/onboard.h"
+
+namespace es::client::cli {
+
+// Returns the exit code. Errors: kNotFound if the request has no source and the board no channel;
+// those of the settings and of the updater.
+Result<int> apply_bundle_here(const Call& call, const ApplyRequest& request);
+
+}  // namespace es::client::cli
