@@ -1,12 +1,12 @@
 #include "services/client/bundles/bundle_settings.h"
 
 #include "core/base/printable.h"
+#include "core/model/update_window.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/least_version.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/change.h"
 #include "services/client/progress/wait.h"
-#include "services/shared/config/update_window.h"
 #include "services/shared/registry/url.h"
 #include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/series.h"
@@ -63,7 +63,7 @@ Status check_settings(const bundle::Manifest& manifest) {
   if (manifest.removed_nodes.size() > kMaxNodesToRemove)
     return invalid("a bundle can remove at most 64 nodes");
   if (manifest.window.empty() || manifest.window == kAnyHour) return {};
-  const auto window = config::UpdateWindow::parse(manifest.window);
+  const auto window = UpdateWindow::parse(manifest.window);
   return window.ok() ? Status() : window.error();
 }
 

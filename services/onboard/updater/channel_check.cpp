@@ -123,7 +123,7 @@ Result<bool> ChannelCheck::is_window_open() const {
   if (!options_.is_scheduled) return true;
   if (is_from_stick()) return true;  // A visitor has chosen the hour.
   if (row_.settings.window == kAnyHour) return true;
-  if (const auto set = config::UpdateWindow::parse(row_.settings.window); set.ok())
+  if (const auto set = UpdateWindow::parse(row_.settings.window); set.ok())
     return set->contains(console_.now());
   if (!options_.config_error.empty()) return invalid(options_.config_error);
   const auto& window = options_.settings.bundle_window;

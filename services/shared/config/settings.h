@@ -14,7 +14,7 @@
 #include "core/base/time.h"
 #include "core/model/address.h"
 #include "core/model/meta.h"
-#include "services/shared/config/update_window.h"
+#include "core/model/update_window.h"
 #include "services/shared/registry/settings.h"
 
 namespace es::config {

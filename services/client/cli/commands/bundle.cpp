@@ -108,7 +108,7 @@ void declare_site_changes(Syntax& syntax, bundle::Manifest& to) {
   syntax.texts(to.urls, "url", "URL", "Move the channel to this URL once that works; up to two");
   syntax.value("window", "HOURS", "Replace the channel's bundle-window; \"any\" removes it",
                [&to](const std::string& text) -> Status {
-                 if ((to.window = text) != kAnyHour) ES_CHECK(config::UpdateWindow::parse(text));
+                 if ((to.window = text) != kAnyHour) ES_CHECK(UpdateWindow::parse(text));
                  return {};
                });
   syntax.value("remove-node", "ID", "Remove this node if it is down; can be repeated",

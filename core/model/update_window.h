@@ -8,7 +8,7 @@
 #include "core/base/time.h"
 #include "core/model/time_zone.h"
 
-namespace es::config {
+namespace es {
 
 struct UpdateWindow {
   // After local midnight. The end is not included; if it is the smaller one, it is on the next day.
@@ -24,4 +24,4 @@ struct UpdateWindow {
   Result<bool> contains(WallTime now) const;
 };
 
-}  // namespace es::config
+}  // namespace es

@@ -1,9 +1,9 @@
-#include "services/shared/config/update_window.h"
+#include "core/model/update_window.h"
 
 #include "core/base/text.h"
 #include "core/model/job_schedule.h"
 
-namespace es::config {
+namespace es {
 
 namespace {
 
@@ -45,4 +45,4 @@ Result<bool> UpdateWindow::contains(WallTime now) const {
          seconds_until(begin_s, end_s);
 }
 
-}  // namespace es::config
+}  // namespace es

@@ -1,8 +1,8 @@
-#include "services/shared/config/update_window.h"
+#include "core/model/update_window.h"
 
 #include "doctest/doctest.h"
 
-namespace es::config::update_window_test {
+namespace es::update_window_test {
 namespace {
 
 constexpr int64_t kWinterDayS = 1'768'435'200;  // 2026-01-15 00:00 UTC
@@ -46,4 +46,4 @@ TEST_CASE("a window that is malformed, or that the timer could miss, is refused"
 }
 
 }  // namespace
-}  // namespace es::config::update_window_test
+}  // namespace es::update_window_test
