@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/base/ascii.h"
+#include "core/base/printable.h"
+#include "core/base/utf8.h"
 
 namespace es {
 
@@ -23,6 +25,10 @@ Status check_sequence(const std::string& name, const BundleId& bundle, const Bun
   return precondition(subject + " has sequence " + std::to_string(bundle.sequence) + ", but " +
                       owner + " already has sequence " + std::to_string(last.sequence) +
                       " of bundle \"" + name + "\"; create it again with a higher --sequence");
+}
+
+std::string channel_cause(const std::string& text) {
+  return shortened(one_line(text), kMaxChannelCauseBytes);
 }
 
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name) {

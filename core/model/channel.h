@@ -2,6 +2,7 @@
 // Channel: what the cluster knows about one series of bundles, whether they come from a URL or from
 // a file (docs/decisions/0071). core/orchestrator/channels.h has the rules by which it changes.
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/model/channel_settings.h"
 
 namespace es {
@@ -128,6 +130,38 @@ struct ChannelUpgrade {
   bool operator==(const ChannelUpgrade&) const = default;
 };
 
+// A release can take the way to the server of its channel away, as a VPN does that takes all routes. So
+// a header must come after it, or the services that can do that go back (docs/decisions/0106).
+enum class CheckPhase : uint8_t {
+  kNone = 0,
+  kDeploying = 1,   // Such a release is under way, so a header proves nothing yet.
+  kDeployed = 2,    // It has succeeded, and the next header ends the check.
+  kRolledBack = 3,  // The next request shows whether the server has returned.
+};
+constexpr auto enum_names(CheckPhase) {
+  using enum CheckPhase;
+  return std::array{EnumName{kNone, "none"}, EnumName{kDeploying, "deploying"},
+                    EnumName{kDeployed, "deployed"}, EnumName{kRolledBack, "rolled back"}};
+}
+
+// An uplink can fail at any time, so a bundle fails only if the server has left with its services, and
+// returned without them, this many times.
+constexpr uint32_t kMaxServerReturns = 2;
+
+// The check that a release has left the channel open.
+struct ChannelCheck {
+  CheckPhase phase = CheckPhase::kNone;
+  bool is_unanswered = false;   // the last manager that has asked has got no header
+  uint32_t rollback_count = 0;  // of the last bundle
+  uint32_t return_count = 0;    // of those rollbacks after which the server has answered at once
+
+  static constexpr auto kFields = field_list(field(1, "Phase", &ChannelCheck::phase),
+                                             field(2, "Unanswered", &ChannelCheck::is_unanswered),
+                                             field(3, "Rollbacks", &ChannelCheck::rollback_count),
+                                             field(4, "Returns", &ChannelCheck::return_count));
+  bool operator==(const ChannelCheck&) const = default;
+};
+
 // The state of a series of bundles. GET /channels returns a list of these.
 struct Channel {
   std::string name;
@@ -148,6 +182,7 @@ struct Channel {
   std::string output = {};
   // The stacks that the last bundle has left unchanged during the trial of an earlier release.
   std::vector<std::string> unproven_stacks = {};
+  ChannelCheck check = {};
 
   // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
   bool needs_manager_for(const BundleId& bundle) const {
@@ -162,11 +197,20 @@ struct Channel {
       field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
       field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
       field(11, "Deployed", &Channel::has_deployed),
-      field(12, "UnprovenStacks", &Channel::unproven_stacks),
+      field(12, "UnprovenStacks", &Channel::unproven_stacks), field(13, "Check", &Channel::check),
       field(25, "Settings", &Channel::settings), field(26, "Configured", &Channel::configured),
       field(27, "KeptNodes", &Channel::kept_nodes), field(35, "Output", &Channel::output));
   bool operator==(const Channel&) const = default;
 };
+
+// Returns the text as the row stores it: one line of at most kMaxChannelCauseBytes.
+std::string channel_cause(const std::string& text);
+
+// Returns the pause before a system or a release is tried again that has gone back for want of its
+// channel: 15 minutes, and then 1, 2, 4 and 8 hours, because a site may be off each night.
+constexpr Duration channel_retry_backoff(uint32_t retry_count) {
+  return retry_count == 0 ? minutes(15) : hours(1 << (std::min(retry_count, 4U) - 1));
+}
 
 // Returns the channel of this name, or a new one if there is none.
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name);
@@ -176,24 +220,27 @@ Channel channel_named(const std::vector<Channel>& channels, const std::string& n
 bool yields_to_later_upgrade(const std::vector<Channel>& channels, const BundleId& bundle);
 
 enum class ChannelAction : uint8_t {
-  kClaim = 0,       // The node is going to download the bundle.
-  kUnclaim = 1,     // The node's source no longer has the bundle that it has claimed.
-  kUpgrade = 2,     // The leader must roll out the programs of the bundle, which a manager has.
-  kWait = 3,        // The bundle could not be applied, for a cause that may pass.
-  kFinish = 4,      // The bundle is applied, and has no stacks whose releases would say so.
-  kReport = 5,      // The node has a problem, or none if the cause is empty.
-  kDismiss = 6,     // The user ends the claim and all problems.
-  kConfigure = 7,   // The bundle asks for other URLs or another window, or has removed its nodes.
-  kConfirm = 8,     // A URL has served the bundle.
-  kKeepOutput = 9,  // A task of the bundle has failed, and may be removed with its output.
+  kClaim = 0,        // The node is going to download the bundle.
+  kUnclaim = 1,      // The node's source no longer has the bundle that it has claimed.
+  kUpgrade = 2,      // The leader must roll out the programs of the bundle, which a manager has.
+  kWait = 3,         // The bundle could not be applied, for a cause that may pass.
+  kFinish = 4,       // The bundle is applied, and has no stacks whose releases would say so.
+  kReport = 5,       // The node has a problem, or none if the cause is empty.
+  kDismiss = 6,      // The user ends the claim and all problems.
+  kConfigure = 7,    // The bundle asks for other URLs or another window, or has removed its nodes.
+  kConfirm = 8,      // A URL has served the bundle.
+  kKeepOutput = 9,   // A task of the bundle has failed, and may be removed with its output.
+  kAnswered = 10,    // For ChannelCheck: a server has sent a header.
+  kUnanswered = 11,  // No server has sent one.
 };
 constexpr auto enum_names(ChannelAction) {
   using enum ChannelAction;
-  return std::array{EnumName{kClaim, "claim"},     EnumName{kUnclaim, "unclaim"},
-                    EnumName{kUpgrade, "upgrade"}, EnumName{kWait, "wait"},
-                    EnumName{kFinish, "finish"},   EnumName{kReport, "report"},
-                    EnumName{kDismiss, "dismiss"}, EnumName{kConfigure, "configure"},
-                    EnumName{kConfirm, "confirm"}, EnumName{kKeepOutput, "keep output"}};
+  return std::array{EnumName{kClaim, "claim"},       EnumName{kUnclaim, "unclaim"},
+                    EnumName{kUpgrade, "upgrade"},   EnumName{kWait, "wait"},
+                    EnumName{kFinish, "finish"},     EnumName{kReport, "report"},
+                    EnumName{kDismiss, "dismiss"},   EnumName{kConfigure, "configure"},
+                    EnumName{kConfirm, "confirm"},   EnumName{kKeepOutput, "keep output"},
+                    EnumName{kAnswered, "answered"}, EnumName{kUnanswered, "unanswered"}};
 }
 
 // The body of POST /channels, and the command for the leader.
@@ -213,14 +260,16 @@ struct UpdateChannel {
   std::vector<NodeId> kept_nodes = {};  // for `configure`
   std::string url = {};                 // for `confirm`
   std::string output = {};              // for `keep output`
+  // For `answered` and `unanswered`: the phase of the check before the manager has asked.
+  CheckPhase phase = CheckPhase::kNone;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &UpdateChannel::name), field(2, "Action", &UpdateChannel::action),
       field(3, "Bundle", &UpdateChannel::bundle), field(4, "Cause", &UpdateChannel::cause),
       field(5, "Fault", &UpdateChannel::fault), field(6, "Upgrade", &UpdateChannel::upgrade),
       field(7, "Again", &UpdateChannel::reapplies), field(8, "Overdue", &UpdateChannel::overdue),
-      field(9, "Node", &UpdateChannel::node), field(25, "URLs", &UpdateChannel::urls),
-      field(26, "Window", &UpdateChannel::window),
+      field(9, "Node", &UpdateChannel::node), field(10, "Phase", &UpdateChannel::phase),
+      field(25, "URLs", &UpdateChannel::urls), field(26, "Window", &UpdateChannel::window),
       field(27, "KeptNodes", &UpdateChannel::kept_nodes), field(28, "URL", &UpdateChannel::url),
       field(35, "Output", &UpdateChannel::output));
   bool operator==(const UpdateChannel&) const = default;

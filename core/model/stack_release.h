@@ -2,6 +2,7 @@
 // StackRelease: the services of a stack as one deploy has asked for them. The leader applies, judges
 // and undoes it, and `stack rollback` returns to it (docs/decisions/0076).
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -135,15 +136,23 @@ struct PrunedService {
   bool operator==(const PrunedService&) const = default;
 };
 
-// The way back of a release that has succeeded. Both lists are empty once it can no longer go back.
+// The way back of a release that has succeeded. The lists are empty once it can no longer go back.
 struct ReleaseTrial {
   TrialState state = TrialState::kNone;
   std::vector<PrunedService> pruned = {};  // As they were when the release was accepted.
   std::vector<Rollout> rollouts = {};      // One for each service, as it was at the success.
+  // The changed and pruned services that can cut their board off, if the release is from a server.
+  // A header ends this (ChannelCheck), and the trial does not end before that.
+  std::vector<std::string> network_services = {};
+
+  bool is_network_service(const std::string& name) const {
+    return std::ranges::count(network_services, name) > 0;
+  }
 
   static constexpr auto kFields =
       field_list(field(1, "State", &ReleaseTrial::state), field(2, "Pruned", &ReleaseTrial::pruned),
-                 field(3, "Rollouts", &ReleaseTrial::rollouts));
+                 field(3, "Rollouts", &ReleaseTrial::rollouts),
+                 field(4, "NetworkServices", &ReleaseTrial::network_services));
   bool operator==(const ReleaseTrial&) const = default;
 };
 
@@ -166,12 +175,15 @@ struct RollbackTrial {
 struct ReleaseBundle {
   std::string series;
   uint64_t sequence = 0;
-  uint64_t key_list = 0;  // as in BundleId
-  bool prunes = false;    // The request removes the stacks of the series that it lacks.
+  uint64_t key_list = 0;        // as in BundleId
+  bool prunes = false;          // The request removes the stacks of the series that it lacks.
+  bool is_from_server = false;  // and not from a file or a stick
 
-  static constexpr auto kFields = field_list(
-      field(1, "Series", &ReleaseBundle::series), field(2, "Sequence", &ReleaseBundle::sequence),
-      field(3, "Prune", &ReleaseBundle::prunes), field(10, "KeyList", &ReleaseBundle::key_list));
+  static constexpr auto kFields = field_list(field(1, "Series", &ReleaseBundle::series),
+                                             field(2, "Sequence", &ReleaseBundle::sequence),
+                                             field(3, "Prune", &ReleaseBundle::prunes),
+                                             field(4, "FromServer", &ReleaseBundle::is_from_server),
+                                             field(10, "KeyList", &ReleaseBundle::key_list));
   bool operator==(const ReleaseBundle&) const = default;
 };
 
@@ -235,6 +247,8 @@ struct StackRelease {
   // Only if the leader has made this release to return to the failed release `restored_number`: how
   // the old version has crashed.
   std::string forward_cause;
+  // The release has failed only because no header has come, which is no verdict on its bundle.
+  bool is_cut_off = false;
 
   bool goes_forward() const { return !forward_cause.empty(); }
   bool is_rollback_on_trial() const {
@@ -260,7 +274,8 @@ struct StackRelease {
       field(19, "Downgrade", &StackRelease::is_downgrade), field(20, "Trial", &StackRelease::trial),
       field(21, "OfferedBuilds", &StackRelease::offered_builds),
       field(22, "RollbackTrial", &StackRelease::rollback_trial),
-      field(23, "ForwardCause", &StackRelease::forward_cause));
+      field(23, "ForwardCause", &StackRelease::forward_cause),
+      field(24, "CutOff", &StackRelease::is_cut_off));
   bool operator==(const StackRelease&) const = default;
 };
 

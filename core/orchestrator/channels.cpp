@@ -2,20 +2,15 @@
 
 #include <algorithm>
 
-#include "core/base/printable.h"
-#include "core/base/utf8.h"
 #include "core/model/image_reference.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/network_services.h"
 #include "core/orchestrator/revocation.h"
 #include "core/orchestrator/upgrade.h"
 
 namespace es::orchestrator {
 
 namespace {
-
-std::string channel_cause(const std::string& text) {
-  return shortened(one_line(text), kMaxChannelCauseBytes);
-}
 
 BundleId bundle_of(const ReleaseOrigin& origin) {
   return {origin.bundle->sequence, origin.request_id, origin.bundle->key_list};
@@ -68,8 +63,10 @@ void mark_applied(Channel& channel) {
 
 // What the managers have reported was about earlier files.
 void make_last(Channel& channel, const BundleId& bundle) {
-  if (bundle != channel.last || channel.outcome == BundleOutcome::kFailed)
-    channel.interruption_count = 0;
+  if (bundle != channel.last || channel.outcome == BundleOutcome::kFailed) {
+    channel.interruption_count = channel.check.rollback_count = channel.check.return_count = 0;
+    if (channel.check.phase == CheckPhase::kRolledBack) channel.check.phase = CheckPhase::kNone;
+  }
   channel.output.clear();
   if (std::exchange(channel.last, bundle) == bundle) return;
   channel.unproven_stacks.clear();
@@ -147,6 +144,23 @@ Status change_settings(const UpdateChannel& command, Channel& channel) {
   return check_channel_settings(channel.settings);
 }
 
+// A request says something only about the phase in which it has begun.
+void note_answer(const UpdateChannel& command, Channel& channel, state::Draft& draft) {
+  ChannelCheck& check = channel.check;
+  const bool has_header = command.action == ChannelAction::kAnswered;
+  if (check.phase == CheckPhase::kNone || check.phase != command.phase) return;
+  if (check.phase != CheckPhase::kRolledBack) {
+    check.is_unanswered = !has_header;
+    if (has_header && check.phase == CheckPhase::kDeployed) pass_channel_check(draft, channel.name);
+    return;
+  }
+  check.phase = CheckPhase::kNone;
+  if (!has_header || ++check.return_count < kMaxServerReturns) return;
+  set_outcome(channel, BundleOutcome::kFailed,
+              "it cuts the site off: the server has left with it twice, and returned each time; " +
+                  channel.cause);
+}
+
 Status change_channel(const UpdateChannel& command, Channel& channel, state::Draft& draft,
                       const CommandContext& context) {
   switch (command.action) {
@@ -179,6 +193,10 @@ Status change_channel(const UpdateChannel& command, Channel& channel, state::Dra
       if (channel.last.empty() || command.bundle != channel.last)
         return conflict("the bundle is not the last one that was tried");
       channel.output = command.output;
+      return {};
+    case ChannelAction::kAnswered:
+    case ChannelAction::kUnanswered:
+      note_answer(command, channel, draft);
       return {};
     case ChannelAction::kConfigure:
     case ChannelAction::kConfirm:
@@ -218,6 +236,20 @@ void settle_upgrade(const state::Draft& draft, Channel& channel) {
   set_outcome(channel, kWaiting, "the upgrade has stopped: " + upgrade.error);
 }
 
+void settle_check(const state::Draft& draft, Channel& channel) {
+  ChannelCheck& check = channel.check;
+  if (check.phase != CheckPhase::kDeploying && check.phase != CheckPhase::kDeployed) return;
+  check.phase = check_phase_of(draft, channel.name);
+  if (check.phase == CheckPhase::kNone) check.is_unanswered = false;
+}
+
+void await_retry(const StackRelease& release, Channel& channel) {
+  channel.check.phase = CheckPhase::kRolledBack;
+  channel.check.is_unanswered = false;
+  ++channel.check.rollback_count;
+  set_outcome(channel, BundleOutcome::kWaiting, release.cause);
+}
+
 void settle_releases(const state::Draft& draft, Channel& channel) {
   Releases releases;
   for (const auto& [stack, release] : newest_releases(draft)) {
@@ -227,13 +259,15 @@ void settle_releases(const state::Draft& draft, Channel& channel) {
   }
   if (releases.empty()) return set_outcome(channel, BundleOutcome::kReplaced);
   for (const ReleaseRef& release : releases) {
+    if (release->is_cut_off) return await_retry(*release, channel);
     // The last leader may have committed only a part of the draft with fail_bundle().
     if (release->phase == ReleasePhase::kFailed)
       return set_outcome(channel, BundleOutcome::kFailed, release->cause);
     if (release->phase == ReleasePhase::kReplaced)
       return set_outcome(channel, BundleOutcome::kReplaced);
   }
-  mark_applied(channel);
+  const auto is_checked = [](const ReleaseRef& one) { return one->trial.network_services.empty(); };
+  if (std::ranges::all_of(releases, is_checked)) mark_applied(channel);
 }
 
 // The series of the cards may never get another bundle, which would end its problem.
@@ -260,6 +294,7 @@ Status update_channel(const UpdateChannel& command, state::Draft& draft,
   if (!command.bundle.empty()) ES_CHECK(check_not_revoked(draft, command.bundle));
   ES_CHECK(change_channel(command, channel, draft, context));
   put_channel(draft, std::move(channel));
+  if (command.action == ChannelAction::kAnswered) settle_channels(draft);
   return {};
 }
 
@@ -271,6 +306,10 @@ Status check_bundle_release(const state::Draft& draft, const ReleaseOrigin& orig
   ES_CHECK(check_not_revoked(draft, bundle));
   if (!bundle.is_first() || channel.has_deployed)
     ES_CHECK(check_sequence(channel.name, bundle, channel.last, "the bundle", "the cluster"));
+  // This bundle may have been downloaded before the last one has cut the site off. Its release would
+  // end that one's trial.
+  if (origin.bundle->is_from_server && channel.check.phase == CheckPhase::kDeployed)
+    return unavailable("no header has come since the last release; the next run asks for one");
   const Releases releases = releases_of(draft, stack);
   if (!bundle.is_first() || releases.empty()) return {};
   if (releases.back()->origin.request_id == bundle.digest) return {};
@@ -282,6 +321,10 @@ void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin,
   Channel channel = channel_named(draft.cluster()->channels, origin.bundle->series);
   const BundleId bundle = bundle_of(origin);
   channel.has_deployed = true;
+  if (const CheckPhase phase = check_phase_of(draft, channel.name); phase != CheckPhase::kNone) {
+    channel.check.phase = phase;
+    channel.check.is_unanswered = channel.check.is_unanswered && !origin.bundle->is_from_server;
+  }
   if (bundle.digest == channel.last.digest || bundle.is_newer_than(channel.last)) {
     make_last(channel, bundle);
     channel.unproven_stacks.clear();
@@ -317,6 +360,7 @@ void settle_channels(state::Draft& draft) {
   const state::Ref<Cluster> cluster = draft.cluster();
   if (!cluster) return;
   for (Channel channel : cluster->channels) {
+    settle_check(draft, channel);
     if (channel.outcome == BundleOutcome::kUpgrading) settle_upgrade(draft, channel);
     if (channel.outcome == BundleOutcome::kDeploying) settle_releases(draft, channel);
     put_channel(draft, std::move(channel));

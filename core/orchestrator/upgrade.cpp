@@ -213,7 +213,7 @@ std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft) {
   if (!node || cluster->upgrade.is_superseded || cluster->upgrade.is_revoked) return std::nullopt;
   const uint32_t count = cluster->upgrade.retry_count;
   if (count >= retry_limit(*cluster, node->description.upgrade)) return std::nullopt;
-  return count == 0 ? minutes(15) : hours(1 << (count - 1));
+  return channel_retry_backoff(count);
 }
 
 void retry_upgrade(state::Draft& draft) {

@@ -11,6 +11,7 @@
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/network_services.h"
 #include "core/orchestrator/releases/planning.h"
 #include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/releases/service_changes.h"
@@ -224,6 +225,7 @@ Releases history_for_next_release(const Draft& draft, const std::string& stack) 
 
 // A stopped stack starts with its new versions, each in its turn.
 void begin_release(Draft& draft, StackRelease release, WallTime wall) {
+  release.trial.network_services = network_services_of(draft, release);
   end_trial(draft, release.stack, wall);
   const Releases earlier = history_for_next_release(draft, release.stack);
   if (earlier.empty()) remove_releases(draft, release.stack);

@@ -10,6 +10,7 @@
 #include "core/orchestrator/releases/forward.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/image_pulls.h"
+#include "core/orchestrator/releases/network_services.h"
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/releases/undo.h"
@@ -162,6 +163,8 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
   std::string report = releases.front().cause;
   begin_rollback_trial(round.draft, releases);
   for (StackRelease& release : releases) {
+    // Going forward again would bring the network services back without a check.
+    if (release.is_cut_off) release.rollback_trial = {};
     for (const Ref<Service>& service : services_of(round.draft, release.stack)) {
       if (service->rollout && service->rollout->stage == RolloutStage::kRemoving)
         round.draft.remove(service->id);
@@ -170,7 +173,11 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
     mark_superseded_images(round.draft, release.loaded_images);
     report += "; " + aftermath_of(round.draft, release);
   }
-  if (origin.bundle) fail_bundle(round.draft, origin, report);
+  if (!origin.bundle) return;
+  // settle_channels() lets the last bundle wait for its next attempt.
+  const Channel channel = channel_named(round.draft.cluster()->channels, origin.bundle->series);
+  if (releases.front().is_cut_off && channel.last.digest == origin.request_id) return;
+  fail_bundle(round.draft, origin, report);
 }
 
 // Hands the services of the releases that have ended back to the updater.
@@ -250,9 +257,29 @@ bool ReleaseSupervisor::undo(Round& round, StackRelease& release) {
   return std::ranges::all_of(services_of(round.draft, release.stack), is_done);
 }
 
+// The time counts from a request that has failed, so a release never goes back because nobody has asked.
+bool ReleaseSupervisor::fail_if_cut_off(Round& round, StackRelease& release) {
+  if (release.trial.network_services.empty()) return false;
+  const Channel channel =
+      channel_named(round.draft.cluster()->channels, release.origin.bundle->series);
+  Instant& since = unanswered_since_.try_emplace(release.id, kNever).first->second;
+  if (!has_lasted(round, channel.check.is_unanswered, since, kChannelCheckTimeout)) return false;
+  fail_release(release, joined_with(release.trial.network_services, ", ") +
+                            ": the server of the channel has not answered for ten minutes");
+  release.is_cut_off = true;
+  return true;
+}
+
 // A failure changes only the releases. Their services go back in a later draft, so that none can be
 // back while its release still counts as a success.
 void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& releases) {
+  for (StackRelease& release : releases) {
+    if (!fail_if_cut_off(round, release)) continue;
+    release.trial.state = TrialState::kFailed;
+    keep_other_services(release);
+    round.draft.put(release);
+  }
+  if (std::ranges::any_of(releases, &StackRelease::is_cut_off)) return;
   Instant ends_at = kNever;
   for (StackRelease& release : releases) {
     TrialMonitor& monitor = trials_.try_emplace(release.id, round, release).first->second;
@@ -272,7 +299,9 @@ void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& rel
     return;
   }
   if (round.now < ends_at) return round.wake_at(ends_at);
-  for (const StackRelease& release : releases) end_trial(round.draft, release.stack, round.wall);
+  for (const StackRelease& release : releases) {
+    if (release.trial.network_services.empty()) end_trial(round.draft, release.stack, round.wall);
+  }
 }
 
 void ReleaseSupervisor::watch_rollback(Round& round, const std::vector<StackRelease>& releases) {
@@ -318,9 +347,17 @@ void ReleaseSupervisor::advance_request(Round& round, std::vector<StackRelease>&
       }
     }
   }
+  // A release that waits for something may never come to its trial.
+  for (StackRelease& release : releases) {
+    if (release.phase == kUpdating && find_failed() == releases.end())
+      fail_if_cut_off(round, release);
+  }
   const auto failed = find_failed();
   if (failed == releases.end()) return;
-  for (StackRelease& release : releases) fail_release(release, failed->cause, failed->failed_task);
+  for (StackRelease& release : releases) {
+    fail_release(release, failed->cause, failed->failed_task);
+    release.is_cut_off = failed->is_cut_off;
+  }
   if (!finish_all(kRollingBack, &ReleaseSupervisor::judge_data) ||
       !finish_all(kRollingBack, &ReleaseSupervisor::undo))
     return;
@@ -372,6 +409,10 @@ bool ReleaseSupervisor::run(Round& round) {
   std::erase_if(progress_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
     return !release || !is_under_way(release->phase);
+  });
+  std::erase_if(unanswered_since_, [&](const auto& one) {
+    const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
+    return !release || release->trial.network_services.empty();
   });
   deadline_ = round.wake;
   return true;

@@ -35,6 +35,7 @@ class ReleaseSupervisor {
   };
 
   void advance_request(Round& round, std::vector<StackRelease>& releases);
+  bool fail_if_cut_off(Round& round, StackRelease& release);
   void watch_trial(Round& round, std::vector<StackRelease>& releases);
   void watch_rollback(Round& round, const std::vector<StackRelease>& releases);
   bool pull(Round& round, StackRelease& release);
@@ -44,6 +45,7 @@ class ReleaseSupervisor {
 
   std::map<StackReleaseId, Progress> progress_;  // of the releases that are under way
   std::map<StackReleaseId, TrialMonitor> trials_;
+  std::map<StackReleaseId, Instant> unanswered_since_;  // of the releases with network services
   DataMonitor data_;
   Instant deadline_ = kNever;
   bool is_dirty_ = true;

@@ -316,8 +316,12 @@ Status take_endpoint_back(Draft& draft, const CommandContext& context, const Sta
 
 UndoAction undo_action(const Draft& draft, const StackRelease& release, const Service& service,
                        bool is_step) {
-  const Rollout rollout = service.rollout.value_or(Rollout());
+  Rollout rollout = service.rollout.value_or(Rollout());
   const ServiceSpec& spec = service.spec;
+  // A first release keeps its services when it fails, except those that may keep its correction away.
+  if (release.is_first && rollout.undo == UndoAction::kKeepWithoutWayBack &&
+      release.trial.is_network_service(spec.name))
+    rollout.undo = UndoAction::kRemove;
   if (rollout.undo == UndoAction::kNone || keeps_new_version(rollout.undo)) return rollout.undo;
   if (is_step) return rollout.undo;  // Its old version does not run again.
   if (spec.update && spec.update->failure_action == FailureAction::kRollback) return rollout.undo;

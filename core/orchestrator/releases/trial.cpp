@@ -49,7 +49,7 @@ bool needs_trial(const StackRelease& release) {
   for (size_t i = 0; i < release.plans.size(); ++i) {
     if (is_on_trial(release, i)) return true;
   }
-  return false;
+  return !release.trial.network_services.empty();
 }
 
 void begin_trial(const state::Draft& draft, StackRelease& release) {
@@ -57,7 +57,8 @@ void begin_trial(const state::Draft& draft, StackRelease& release) {
   if (release.is_first) release.trial.pruned.clear();
   for (const ServiceSpec& spec : release.services) {
     const Ref<Service> service = draft.service_by_name(spec.name);
-    const bool may_go_back = service && service->rollout && !release.is_first;
+    const bool may_go_back = service && service->rollout &&
+                             (!release.is_first || release.trial.is_network_service(spec.name));
     release.trial.rollouts.push_back(may_go_back ? *service->rollout
                                                  : Rollout{.stage = RolloutStage::kUntouched});
   }

@@ -190,7 +190,10 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
 
 bool has_failed_channel(const Overview& overview, const StackOverview& stack) {
   return stack.origin.bundle && std::ranges::any_of(overview.channels, [&](const auto& one) {
-           return one.name == stack.origin.bundle->series && one.outcome == BundleOutcome::kFailed;
+           const bool is_retried = one.outcome == BundleOutcome::kWaiting &&
+                                   one.last_sequence == stack.origin.bundle->sequence;
+           return one.name == stack.origin.bundle->series &&
+                  (one.outcome == BundleOutcome::kFailed || is_retried);
          });
 }
 

@@ -36,12 +36,17 @@ std::optional<schema::BundleReport> outcome_report(const Channel& channel) {
   };
   if (channel.outcome == BundleOutcome::kUpgraded && !channel.claim)
     return report(BundleFault::kWaiting, " has only upgraded the nodes; apply it again");
+  if (channel.outcome == BundleOutcome::kDeploying && channel.check.is_unanswered)
+    return report(BundleFault::kWaiting,
+                  " waits for a header from its server; without one, the services that can affect "
+                  "the board's network go back");
   if (channel.cause.empty()) return std::nullopt;
   if (channel.outcome == BundleOutcome::kFailed)
     return report(BundleFault::kFailed, " has failed: " + channel.cause);
-  return report(BundleFault::kWaiting,
-                " waits: " + channel.cause +
-                    (channel.claim ? "; the timer tries again" : "; apply it again"));
+  const bool is_retried = channel.claim || channel.check.rollback_count > 0;
+  return report(
+      BundleFault::kWaiting,
+      " waits: " + channel.cause + (is_retried ? "; the timer tries again" : "; apply it again"));
 }
 
 }  // namespace
