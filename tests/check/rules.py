@@ -25,6 +25,7 @@ for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
 for _module in ("alerting", "placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
     CORE[_module] = {"base", "model", "wire", "state"}
 CORE["membership"] = {"base"}
+CORE["updater"] = {"base", "model", "membership"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
 for _module in ("scheduler", "orchestrator"):

@@ -64,7 +64,7 @@ es_fuzz(compose
 es_fuzz(settings
         SOURCES services/shared/config/config_file.cpp services/shared/config/daemon_flags.cpp
                 services/shared/config/file_keys.cpp services/shared/config/board_files.cpp services/shared/registry/url.cpp
-                services/shared/config/site_secret.cpp core/model/update_window.cpp services/shared/http/message.cpp
+                services/shared/config/site_secret.cpp services/shared/http/message.cpp
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(site_report SOURCES services/client/fleet/site_report.cpp services/client/fleet/site_list.cpp LIBS es_json es_linux_layers)

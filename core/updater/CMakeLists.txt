@@ -1,0 +1,1 @@
+es_module(updater DEPS base model membership)
