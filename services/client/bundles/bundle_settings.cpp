@@ -2,14 +2,10 @@
 
 #include "core/base/printable.h"
 #include "core/model/update_window.h"
-#include "services/client/bundles/channel_state.h"
-#include "services/client/bundles/least_version.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/change.h"
 #include "services/client/progress/wait.h"
 #include "services/shared/registry/url.h"
-#include "services/shared/upgrade/programs.h"
-#include "services/shared/upgrade/series.h"
 
 namespace es::client::bundles {
 
@@ -34,23 +30,6 @@ Status remove_if_down(const Console& console, EngineClient& engine, const std::s
   return {};
 }
 
-// Returns the nodes that stay. No fault here may stop the rest of the bundle.
-std::vector<NodeId> remove_dead_nodes(const Console& console, EngineClient& engine,
-                                      const std::vector<NodeId>& nodes) {
-  std::vector<NodeId> kept;
-  Polling poll(kNodeStateTimeout);
-  for (const NodeId node : nodes) {
-    Status removed = remove_if_down(console, engine, node.to_string());
-    while (!removed.ok() && removed.error().code != Errc::kConflict && poll.next())
-      removed = remove_if_down(console, engine, node.to_string());
-    if (removed.ok()) continue;
-    kept.push_back(node);
-    console.warn("WARNING: node " + node.to_string() +
-                 " stays: " + one_line(removed.error().message) + "\n");
-  }
-  return kept;
-}
-
 }  // namespace
 
 Status check_settings(const bundle::Manifest& manifest) {
@@ -67,29 +46,21 @@ Status check_settings(const bundle::Manifest& manifest) {
   return window.ok() ? Status() : window.error();
 }
 
-Status apply_settings(const Console& console, EngineClient& engine, const bundle::BundleFile& file,
-                      bool reapplies) {
-  const bundle::Manifest& manifest = file.header().manifest;
-  if (!manifest.has_settings()) return {};
-  const BundleId id = upgrade::bundle_id(file.header());
-  ES_TRY(const Channel channel, fetch_channel(engine, manifest.name));
-  if (channel.configured == id && !reapplies) return {};
-  for (const BundleId& known : {channel.last, channel.configured})
-    ES_CHECK(check_sequence(manifest.name, id, known, file.path(), "the cluster"));
-  // What this program does not understand waits for that of the bundle. The nodes cannot wait,
-  // because a dead manager would hold up the upgrade.
-  const Status understood = check_own_version(file.header());
-  const bool precedes_upgrade = upgrade::has_upgrade(manifest) && channel.last != id;
-  if (!understood.ok() && !precedes_upgrade) return {};
-  ES_CHECK(file.verify());
-  UpdateChannel command{.name = manifest.name,
-                        .action = ChannelAction::kConfigure,
-                        .bundle = id,
-                        .reapplies = true,
-                        .urls = manifest.urls,
-                        .window = manifest.window};
-  command.kept_nodes = remove_dead_nodes(console, engine, manifest.removed_nodes);
-  return understood.ok() ? update_channel(engine, command) : Status();
+// No fault here may stop the rest of the bundle.
+std::vector<NodeId> remove_dead_nodes(const Console& console, EngineClient& engine,
+                                      const std::vector<NodeId>& nodes) {
+  std::vector<NodeId> kept;
+  Polling poll(kNodeStateTimeout);
+  for (const NodeId node : nodes) {
+    Status removed = remove_if_down(console, engine, node.to_string());
+    while (!removed.ok() && removed.error().code != Errc::kConflict && poll.next())
+      removed = remove_if_down(console, engine, node.to_string());
+    if (removed.ok()) continue;
+    kept.push_back(node);
+    console.warn("WARNING: node " + node.to_string() +
+                 " stays: " + one_line(removed.error().message) + "\n");
+  }
+  return kept;
 }
 
 }  // namespace es::client::bundles

@@ -11,11 +11,8 @@ namespace es::client::bundles {
 // Errors: kInvalid, without the text of a URL.
 Status check_settings(const bundle::Manifest& manifest);
 
-// On a manager: removes the nodes that are down, and stores the settings. It does so once for each
-// bundle, unless it `reapplies`, because a node that is up now may be rebooting at the next attempt.
-// Pre: the bundle is trusted, and for this site. Errors: kPrecondition if it is older than the last
-// one; those of BundleFile::verify() and the daemon.
-Status apply_settings(const Console& console, EngineClient& engine, const bundle::BundleFile& file,
-                      bool reapplies);
+// On a manager: removes those of `nodes` that are down, and returns the others that exist.
+std::vector<NodeId> remove_dead_nodes(const Console& console, EngineClient& engine,
+                                      const std::vector<NodeId>& nodes);
 
 }  // namespace es::client::bundles

@@ -1,7 +1,9 @@
 #include "services/client/bundles/cluster_upgrade.h"
 
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "services/client/console/document.h"
+#include "services/client/console/terminal.h"
 #include "services/client/engine/upgrade.h"
 #include "services/client/progress/upgrade_progress.h"
 #include "services/client/progress/wait.h"
@@ -32,11 +34,10 @@ Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
   for (const schema::UpgradeNode& node : nodes) {
     const SystemDescription running{node.system, node.card_layout};
     const auto system =
-        upgrade::system_for(manifest, {node.architecture, "linux", node.variant}, running);
+        upgrade::system_offer(manifest, {node.architecture, "linux", node.variant}, running);
     if (!system.ok())
       return invalid("node " + node.name + ": " + about_file(file, system.error()).message);
-    const upgrade::SystemAge age = *system == nullptr ? upgrade::SystemAge::kOlder
-                                                      : upgrade::compare_systems(**system, running);
+    const upgrade::SystemAge age = system->age;
     if (age == upgrade::SystemAge::kOlder) {
       const char* const reason = es::upgrade::why_system_is_skipped(running);
       notes += one_line(node.name) + ": skips the system, because " +
@@ -72,8 +73,8 @@ Status fetch_upgrade_parts(EngineClient& engine, const es::bundle::BundleFile& f
     const auto needs_it = [&](const schema::UpgradeNode& node) {
       const SystemDescription running{node.system, node.card_layout};
       const Platform platform{node.architecture, "linux", node.variant};
-      return upgrade::system_for(manifest, platform, running).value_or(nullptr) == part &&
-             upgrade::compare_systems(*part, running) == upgrade::SystemAge::kNewer;
+      const auto system = upgrade::system_offer(manifest, platform, running).value_or({});
+      return system.part == part && system.is_needed();
     };
     if (part->kind != es::bundle::PartKind::kSystem || std::ranges::any_of(state.nodes, needs_it))
       ES_CHECK(file.fetch(*part));
@@ -98,6 +99,17 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
   ES_CHECK(file.verify());
   if (!manifest.has(es::bundle::PartKind::kSystem)) return false;
   return check_systems_fit(console, engine, file, nodes);
+}
+
+// Each manager hands the key to its next daemon by itself. But after a power cut in the middle,
+// only the operator can unlock it.
+Status confirm_unlock_key(const Console& console, EngineClient& engine) {
+  ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
+  const std::string key = text_at(response, "/UnlockKey");
+  if (key.empty() || trimmed(prompt(console, "Enter the unlock key: ", true)) == key) return {};
+  return Error{Errc::kUnauthorized,
+               "the managers are locked when they restart, and this is not the unlock key; enter "
+               "it, or pass it on standard input"};
 }
 
 Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {

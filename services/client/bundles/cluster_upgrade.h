@@ -22,6 +22,9 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
                                const std::vector<schema::UpgradeNode>& nodes);
 
+// With autolock, asks for the unlock key. Errors: kUnauthorized if it is wrong; those of the daemon.
+Status confirm_unlock_key(const Console& console, EngineClient& engine);
+
 // Gives the manager the programs and systems. Errors: those of the file and of the daemon.
 Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file);
 

@@ -27,6 +27,7 @@ struct ApplyRequest {
   bool reapplies = false;
   bool is_local = false;
   bool is_scheduled = false;
+  bool is_dry_run = false;
 
   bool has_url() const { return source.find("://") != source.npos; }
 };

@@ -6,7 +6,7 @@
 namespace es::client::cli {
 
 // Returns the exit code. Errors: kNotFound if the request has no source and the board no channel;
-// those of the settings and of the updater.
+// kInvalid if the settings cannot be read; those of the updater.
 Result<int> apply_bundle_here(const Call& call, const ApplyRequest& request);
 
 }  // namespace es::client::cli

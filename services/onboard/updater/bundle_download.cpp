@@ -148,7 +148,7 @@ Result<BundleDownload::Body> BundleDownload::request(const bundle::Part& part, u
 // Returns the error for fetched bytes that differ from their digest. A shared file can be repaired
 // while the bundle stays the same, so it never makes the bundle count as damaged.
 Error BundleDownload::mismatch(const bundle::Part& part, const Body& body) {
-  ChannelCache& cache = remote_.cache_;
+  UrlCache& cache = remote_.cache_;
   if (part.is_shared()) {
     if (body.is_whole_file())
       cache.damaged_shared_file = shared_file_version(part, body.response());

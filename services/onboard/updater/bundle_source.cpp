@@ -11,60 +11,62 @@ namespace {
 
 class UrlSource final : public BundleSource {
  public:
-  UrlSource(std::string text, registry::Url url, const registry::Settings& settings,
-            const bundle::Trust& trust, ChannelCache& cache, const std::string& download_path)
-      : text_(std::move(text)),
-        cache_(cache),
-        remote_(std::move(url), settings, trust, cache, download_path) {}
+  UrlSource(registry::Url url, const registry::Settings& settings, const bundle::Trust& trust,
+            UrlCache& cache, const std::string& download_path)
+      : cache_(cache), remote_(std::move(url), settings, trust, cache, download_path) {}
 
-  std::string url() const override { return text_; }
+  updater::SourceKind kind() const override { return updater::SourceKind::kServer; }
   std::string title() const override { return remote_.title(); }
   Result<std::string> check() override {
     ES_CHECK(remote_.check());
     return cache_.header;
   }
   Result<bundle::Header> header() const override { return remote_.header(); }
+  Result<bundle::Header> unverified_header() const override {
+    return bundle::parse_header(cache_.header);
+  }
   Status prepare() override { return remote_.check_space(); }
   Result<bundle::BundleFile> download() override { return remote_.download(); }
   void discard() const override { remote_.discard(); }
 
  private:
-  const std::string text_;
-  const ChannelCache& cache_;
+  const UrlCache& cache_;
   RemoteBundle remote_;
 };
 
-class StickSource final : public BundleSource {
+class FileSource final : public BundleSource {
  public:
-  StickSource(std::string path, const bundle::Trust& trust)
-      : path_(std::move(path)), trust_(trust) {}
+  FileSource(updater::SourceKind kind, std::string path, const bundle::Trust& trust)
+      : kind_(kind), path_(std::move(path)), trust_(trust) {}
 
-  std::string url() const override { return {}; }
-  std::string title() const override { return "the file on the USB stick"; }
+  updater::SourceKind kind() const override { return kind_; }
+  std::string title() const override { return is_stick() ? "the file on the USB stick" : path_; }
   Result<std::string> check() override { return os::read_small_file(path_, kMaxKeyListBytes); }
   Result<bundle::Header> header() const override {
     ES_TRY(const bundle::BundleFile opened, file());
     return opened.header();
   }
+  Result<bundle::Header> unverified_header() const override {
+    ES_TRY(const bundle::BundleFile opened, bundle::BundleFile::open(path_));
+    return opened.header();
+  }
   Status prepare() override {
     ES_TRY(const bundle::BundleFile opened, file());
-    if (std::exchange(is_verified_, true)) return {};
     const Status verified = opened.verify();
     if (!verified.ok()) file_.emplace(verified.error());
     ES_CHECK(file());
     return {};
   }
-  Result<bundle::BundleFile> download() override {
-    ES_CHECK(prepare());  // The claim may be from an earlier run, with another stick.
-    return file();
-  }
+  Result<bundle::BundleFile> download() override { return file(); }
   void discard() const override {}
 
  private:
+  bool is_stick() const { return kind_ == updater::SourceKind::kStick; }
+
   // The header is read once, because a stick could return another one after the checks.
   Result<bundle::BundleFile> file() const {
     if (!file_) file_.emplace(bundle::BundleFile::open(path_, &trust_));
-    if (file_->ok()) return *file_;
+    if (file_->ok() || !is_stick()) return *file_;
     // The path is that of a private mount, and so means nothing to a user.
     const Error& error = file_->error();
     if (!error.message.starts_with(path_))
@@ -72,25 +74,23 @@ class StickSource final : public BundleSource {
     return Error{error.code, title() + error.message.substr(path_.size())};
   }
 
+  const updater::SourceKind kind_;
   const std::string path_;
   const bundle::Trust& trust_;
   mutable std::optional<Result<bundle::BundleFile>> file_;
-  bool is_verified_ = false;
 };
 
 }  // namespace
 
-Result<std::unique_ptr<BundleSource>> source_at_url(const std::string& url,
-                                                    const registry::Settings& settings,
-                                                    const bundle::Trust& trust, ChannelCache& cache,
-                                                    const std::string& download_path) {
-  ES_TRY(registry::Url parsed, registry::Url::parse(url));
-  return std::unique_ptr<BundleSource>(
-      std::make_unique<UrlSource>(url, std::move(parsed), settings, trust, cache, download_path));
+std::unique_ptr<BundleSource> source_at_url(registry::Url url, const registry::Settings& settings,
+                                            const bundle::Trust& trust, UrlCache& cache,
+                                            const std::string& download_path) {
+  return std::make_unique<UrlSource>(std::move(url), settings, trust, cache, download_path);
 }
 
-std::unique_ptr<BundleSource> source_on_stick(const std::string& path, const bundle::Trust& trust) {
-  return std::make_unique<StickSource>(path, trust);
+std::unique_ptr<BundleSource> source_at_path(updater::SourceKind kind, const std::string& path,
+                                             const bundle::Trust& trust) {
+  return std::make_unique<FileSource>(kind, path, trust);
 }
 
 }  // namespace es::client::channel

@@ -4,144 +4,185 @@
 #include <sys/file.h>
 
 #include <algorithm>
-#include <climits>
-#include <cstdlib>
-#include <string>
+#include <list>
 
 #include "core/base/printable.h"
+#include "core/base/text.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/own_site.h"
-#include "services/client/console/document.h"
 #include "services/client/console/exit_code.h"
-#include "services/onboard/updater/channel_check.h"
-#include "services/onboard/updater/key_list_poll.h"
-#include "services/onboard/updater/program_repair.h"
+#include "services/client/fleet/site_report.h"
 #include "services/onboard/updater/report_upload.h"
 #include "services/onboard/updater/site_sticks.h"
 #include "services/onboard/updater/stored_channels.h"
+#include "services/onboard/updater/updater.h"
 
 namespace es::client::channel {
 namespace {
 
-// The socket is in the run directory of the daemon that is meant, whatever the settings say.
-std::string run_directory(const ChannelOptions& options) {
-  char resolved[PATH_MAX];
-  if (realpath(options.install.endpoint.c_str(), resolved) == nullptr)
-    return options.settings.run_dir;
-  const std::string socket = resolved;
-  return socket.substr(0, socket.rfind('/'));
-}
+// One run for all channels of the board.
+class ChannelRun {
+ public:
+  // Both must outlive this object.
+  ChannelRun(const Console& console, const UpdaterOptions& options)
+      : console_(console), options_(options) {}
 
-using ChannelList = std::map<std::string, ChannelPlaces>;
+  Result<int> run();
 
-ChannelList channels_with_urls(EngineClient& engine, const ChannelOptions& options,
-                               const ThisNode& node) {
-  ChannelList all;
-  for (const auto& [name, urls] : options.settings.bundle_urls) all[name] = {urls, urls, {}};
-  if (node.id.empty() || options.is_url_given) return all;
-  // Without a leader, each check fails with a message of its own.
-  for (const Channel& row : bundles::fetch_channels(engine).value_or({})) {
-    if (!options.name.empty() && row.name != options.name) continue;
-    ChannelPlaces& places = all[row.name];
-    places.urls = row.settings.urls_to_ask(places.card_urls);
-    // The timer withdraws the claim and the problem of a stick that has been pulled.
-    if (places.urls.empty() && !(options.is_scheduled && options.settings.allows_usb_bundles))
-      all.erase(row.name);
+ private:
+  struct OpenChannel {
+    std::string name;
+    bool has_urls = false;
+    std::unique_ptr<Updater> updater = {};
+    bool has_ended = false;
+  };
+
+  bool is_dry_run() const { return options_.trigger == updater::Trigger::kDryRun; }
+  bool is_wanted(const std::string& name) const {
+    return options_.name.empty() || name == options_.name;
   }
-  return all;
+  OpenChannel& open(const std::string& name);
+  void open_channels();
+  Status add_sticks();
+  void advance(OpenChannel& channel);
+  void note(const std::string& subject, const Status& status);
+  Status record_failing_hosts() const;
+  Result<int> run_with_lock();
+
+  const Console& console_;
+  const UpdaterOptions& options_;
+  EngineClient engine_{options_.endpoint};
+  const ThisNode node_ = ThisNode::read(engine_, options_);
+  const std::string run_dir_ = fleet::run_directory(options_.endpoint, options_.settings);
+  const std::string directory_ = run_dir_ + "/channels";
+  const bool takes_sticks_ = options_.settings.allows_usb_bundles && node_.is_manager() &&
+                             !options_.is_local && !options_.is_url_given && !is_dry_run();
+  SiteSticks sticks_{engine_, options_, directory_};
+  std::list<OpenChannel> channels_;  // Those of the cards come first.
+  int exit_code_ = kExitSuccess;
+};
+
+ChannelRun::OpenChannel& ChannelRun::open(const std::string& name) {
+  const auto known = std::ranges::find(channels_, name, &OpenChannel::name);
+  if (known != channels_.end()) return *known;
+  const auto urls = options_.settings.bundle_urls.find(name);
+  const bool is_of_cards = urls != options_.settings.bundle_urls.end();
+  return channels_.emplace_back(
+      OpenChannel{name, is_of_cards,
+                  std::make_unique<Updater>(
+                      UpdaterContext{console_, engine_, options_, node_}, name,
+                      is_of_cards ? urls->second : std::vector<std::string>(),
+                      is_dry_run() || options_.is_url_given ? "" : directory_ + "/" + name)});
 }
 
-// A check can last until the run is ended. A channel that only a bundle has set up may be a thief's,
-// and a stick may bring the list that revokes it.
-std::vector<std::pair<std::string, ChannelPlaces>> in_order_of_trust(const ChannelList& channels) {
-  std::vector<std::pair<std::string, ChannelPlaces>> all(channels.begin(), channels.end());
-  std::ranges::stable_sort(all, {}, [](const auto& one) {
-    return std::pair(one.second.files.empty(), one.second.card_urls.empty());
-  });
-  return all;
+void ChannelRun::open_channels() {
+  for (const auto& [name, urls] : options_.settings.bundle_urls) {
+    if (is_wanted(name)) open(name);
+  }
+  if (options_.is_url_given) return;
+  // Without a leader, each channel fails with a message of its own.
+  for (const Channel& row : node_.is_manager() && !is_dry_run()
+                                ? bundles::fetch_channels(engine_).value_or({})
+                                : stored_rows(node_.data_dir)) {
+    const bool has_urls = !row.settings.urls_to_ask({}).empty();
+    // The timer withdraws the claim and the problem of a stick that has been pulled.
+    if (is_wanted(row.name) && (has_urls || (options_.is_timer() && takes_sticks_)))
+      open(row.name).has_urls |= has_urls;
+  }
 }
 
-Status add_sticks(SiteSticks& sticks, const std::string& only_name, ChannelList& to) {
+Status ChannelRun::add_sticks() {
   // Only a channel with a server can tell that a stick is merely out of date.
-  auto first = std::ranges::find_if(to, [](const auto& one) { return !one.second.urls.empty(); });
-  if (first == to.end()) first = to.begin();
-  const std::string usual = to.empty() ? config::kSiteSeries : first->first;
-  ES_TRY(const auto paths, sticks.find(only_name.empty() ? usual : only_name));
+  auto first = std::ranges::find_if(channels_, &OpenChannel::has_urls);
+  if (first == channels_.end()) first = channels_.begin();
+  const std::string usual = channels_.empty() ? config::kSiteSeries : first->name;
+  ES_TRY(const auto paths, sticks_.find(options_.name.empty() ? usual : options_.name));
   for (const auto& [name, path] : paths) {
-    if (only_name.empty() || name == only_name) to[name].files.push_back(path);
+    if (!is_wanted(name)) continue;
+    const bool is_new = std::ranges::count(channels_, name, &OpenChannel::name) == 0;
+    OpenChannel& channel = open(name);
+    if (is_new) advance(channel);  // It comes to the lock, which this run has.
+    channel.updater->add_source([&file = path](const bundle::Trust& trust) {
+      return source_at_path(updater::SourceKind::kStick, file, trust);
+    });
   }
   return {};
 }
 
-Result<int> check_channels(const Console& console, const ChannelOptions& options) {
-  EngineClient engine(options.install.endpoint);
-  // Without a daemon, a bundle can still repair the program.
-  const Result<Json> info = engine.get("/info");
-  if (options.is_scheduled && !info.ok()) {
-    ES_TRY(const bool is_repaired, repair_program(console, options, run_directory(options)));
-    if (is_repaired || options.settings.bundle_urls.empty()) return kExitSuccess;
-    return info.error();
+void ChannelRun::note(const std::string& subject, const Status& status) {
+  if (status.ok()) return;
+  console_.error("edgeswarm: " + one_line(subject + status.error().message) + "\n");
+  exit_code_ = exit_code_of(status.error());
+}
+
+void ChannelRun::advance(OpenChannel& channel) {
+  if (channel.has_ended || exit_code_ == kExitInterrupted) return;
+  const std::optional<Status> end = channel.updater->run();
+  channel.has_ended = end.has_value();
+  if (end) note("bundle " + channel.name + ": ", *end);
+}
+
+Status ChannelRun::record_failing_hosts() const {
+  std::string lines;
+  for (const OpenChannel& channel : channels_) {
+    for (const std::string& host : channel.updater->failing_card_hosts()) lines += host + "\n";
   }
-  if (options.is_scheduled) end_repair(run_directory(options));
-  ThisNode node{"", options.settings.data_dir};
-  if (info.ok())
-    node = {flag_at(*info, "/Swarm/ControlAvailable") ? text_at(*info, "/Swarm/NodeID") : "",
-            text_at(*info, "/DockerRootDir")};
-  if (options.install.is_local) node.id.clear();
-  if (node.id.empty() && options.is_scheduled) return kExitSuccess;
+  const std::string path = config::failing_hosts_in(run_dir_);
+  return lines.empty() ? os::remove_file(path) : os::write_file_atomically(path, lines, 0644);
+}
 
-  const bool takes_sticks =
-      options.settings.allows_usb_bundles && !node.id.empty() && !options.is_url_given;
-  if (!takes_sticks && options.settings.bundle_urls.empty() &&
-      channels_with_urls(engine, options, node).empty())
-    return not_found("this node has no channel");
-
-  const std::string directory = run_directory(options) + "/channels";
-  ES_CHECK(os::make_directories(directory, 0700));
-  // This comes before the lock, whose holder may wait for the server of a thief.
-  const Status polled = poll_key_lists(engine, options, directory, console.now());
+Result<int> ChannelRun::run_with_lock() {
   // A claim names only the node, so a second process here would take it for its own.
-  ES_TRY(const os::FileHandle lock, os::open_file(directory, O_RDONLY | O_DIRECTORY));
+  ES_TRY(const os::FileHandle lock, os::open_file(directory_, O_RDONLY | O_DIRECTORY));
   if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
     return unavailable(
         "this node is fetching a bundle already; see `journalctl -u edgeswarm-update`");
-
-  int exit_code = kExitSuccess;
-  const auto note = [&](const std::string& subject, const Status& status) {
-    if (status.ok()) return;
-    console.error("edgeswarm: " + one_line(subject + status.error().message) + "\n");
-    exit_code = exit_code_of(status.error());
-  };
-  note("key list: ", polled);
-  ChannelList channels = channels_with_urls(engine, options, node);
-  SiteSticks sticks(engine, options, directory);
-  if (takes_sticks) note("", add_sticks(sticks, options.name, channels));
-  if (channels.empty() && !options.is_scheduled) {
-    if (sticks.empty())
+  if (takes_sticks_) note("", add_sticks());
+  if (channels_.empty() && !options_.is_timer()) {
+    if (sticks_.empty())
       return unavailable("no USB stick has " +
-                         bundles::OwnSite::read(engine, options.settings.site_name).name +
+                         bundles::OwnSite::read(engine_, options_.settings.site_name).name +
                          ".bundle; plug one in, and do not mount it");
     note("", unavailable("the USB stick has only the cards' first bundle, or one of another name; "
                          "copy a later one to it"));
   }
-  for (const auto& [name, places] : in_order_of_trust(channels)) {
-    note("bundle " + name + ": ",
-         check_one_channel(console, engine, options, node, name, places, directory));
-    if (exit_code == kExitInterrupted) return exit_code;
+  // A channel can last until the run is ended. One that only a bundle has set up may be a thief's, and
+  // a stick may bring the list that revokes it.
+  for (const bool has_stick : {true, false}) {
+    for (OpenChannel& channel : channels_) {
+      if (channel.updater->has_files() == has_stick) advance(channel);
+    }
   }
-  if (!node.id.empty()) {
-    if (const auto rows = bundles::fetch_channels(engine); rows.ok())
-      note("", store_channels(node.data_dir, *rows));
+  if (exit_code_ == kExitInterrupted || !node_.is_manager()) return exit_code_;
+  if (const auto rows = bundles::fetch_channels(engine_); rows.ok())
+    note("", store_channels(node_.data_dir, *rows));
+  if (!options_.is_url_given) note("", record_failing_hosts());
+  note("", sticks_.write_reports(console_));
+  return exit_code_;
+}
+
+Result<int> ChannelRun::run() {
+  open_channels();
+  if (channels_.empty() && !takes_sticks_) return not_found("this node has no channel");
+  if (!is_dry_run()) {
+    ES_CHECK(os::make_directories(run_dir_, 0755));
+    ES_CHECK(os::make_directories(directory_, 0700));
   }
-  note("", sticks.write_reports(console));
-  return exit_code;
+  for (OpenChannel& channel : channels_) advance(channel);
+  if (!takes_sticks_ && std::ranges::all_of(channels_, &OpenChannel::has_ended)) return exit_code_;
+  return run_with_lock();
+}
+
+Result<int> check_channels(const Console& console, const UpdaterOptions& options) {
+  return ChannelRun(console, options).run();
 }
 
 // systemd does not start a unit again that still runs, so a stick that is plugged in during a check
 // would have to wait for the timer.
-Result<int> check_until_no_stick_is_new(const Console& console, const ChannelOptions& options) {
+Result<int> check_until_no_stick_is_new(const Console& console, const UpdaterOptions& options) {
   constexpr int kMaxChecksInOneRun = 4;
   for (int count = 1;; ++count) {
     const std::set<std::string> before = UsbStick::insertions();
@@ -154,13 +195,14 @@ Result<int> check_until_no_stick_is_new(const Console& console, const ChannelOpt
 
 }  // namespace
 
-Result<int> apply_channels(const Console& console, const ChannelOptions& options) {
-  if (!options.is_scheduled) return check_channels(console, options);
+Result<int> apply_channels(const Console& console, const UpdaterOptions& options) {
+  if (!options.is_timer()) return check_channels(console, options);
+  const std::string run_dir = fleet::run_directory(options.endpoint, options.settings);
   // The second upload meets the same fault, and a report must never keep an update from a site.
-  (void)upload_report(options, run_directory(options), UploadTime::kBeforeChannels);
+  (void)upload_report(options, run_dir, UploadTime::kBeforeChannels);
   Result<int> code = check_until_no_stick_is_new(console, options);
   if (code.ok() && *code == kExitInterrupted) return code;
-  const Status sent = upload_report(options, run_directory(options), UploadTime::kAfterChannels);
+  const Status sent = upload_report(options, run_dir, UploadTime::kAfterChannels);
   if (sent.ok() || (!code.ok() && code.error().code != Errc::kNotFound)) return code;
   console.error("edgeswarm: " + one_line(sent.error().message) + "\n");
   return kExitFailure;

@@ -6,7 +6,6 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "platform/linux/layers/byte_source.h"
-#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
@@ -16,38 +15,6 @@
 #include "services/shared/upgrade/transfer.h"
 
 namespace es::client::channel {
-
-// The file has a line for each member, and then the header, which may be any bytes.
-ChannelCache ChannelCache::load(const std::string& path, const std::string& url) {
-  const std::string text = os::read_file(path, 4 * bundle::kMaxHeaderBytes).value_or("");
-  std::string_view rest = text;
-  const auto next_line = [&rest] {
-    const auto [line, after] = cut_at(rest, '\n');
-    rest = after;
-    return std::string(line);
-  };
-  ChannelCache cache;
-  cache.url_digest = layers::digest_of(url);
-  if (next_line() != cache.url_digest) return cache;
-  for (std::string* one :
-       {&cache.etag, &cache.modified, &cache.damaged_shared_file, &cache.awaited_claim})
-    *one = next_line();
-  for (uint64_t* one : {&cache.size_bytes, &cache.failure_count, &cache.wait_count})
-    *one = parse_count(next_line()).value_or(0);
-  cache.is_damaged = !next_line().empty();
-  cache.header = rest;
-  return cache;
-}
-
-Status ChannelCache::save(const std::string& path) const {
-  std::string text;
-  for (const std::string* one :
-       {&url_digest, &etag, &modified, &damaged_shared_file, &awaited_claim})
-    text += *one + "\n";
-  for (const uint64_t one : {size_bytes, failure_count, wait_count})
-    text += std::to_string(one) + "\n";
-  return os::write_file_atomically(path, text + (is_damaged ? "damaged\n" : "\n") + header, 0600);
-}
 
 namespace {
 
@@ -96,7 +63,7 @@ Status check_space_in_reserve(const std::string& directory, uint64_t size_bytes)
 }
 
 RemoteBundle::RemoteBundle(registry::Url url, const registry::Settings& settings,
-                           const bundle::Trust& trust, ChannelCache& cache, std::string path)
+                           const bundle::Trust& trust, UrlCache& cache, std::string path)
     : url_(std::move(url)),
       trust_(trust),
       cache_(cache),
@@ -186,8 +153,7 @@ Result<BundleFile> RemoteBundle::download() {
   ES_CHECK(fetcher->prepare_directory());
   BundleFile file(title(), std::move(verified), cache_.header, fetcher);
   for (const bundle::Part& part : file.parts()) {
-    if (part.kind == bundle::PartKind::kStack || part.kind == bundle::PartKind::kAlerts)
-      ES_CHECK(file.fetch(part));
+    if (part.is_text()) ES_CHECK(file.fetch(part));
   }
   return file;
 }

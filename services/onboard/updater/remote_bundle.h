@@ -12,29 +12,23 @@
 
 namespace es::client::channel {
 
-// ChannelCache: what a node remembers of a channel from one check to the next. It is a file in the
-// run directory, so a check writes nothing to the card, and a reboot only costs one more header.
-
-struct ChannelCache {
-  std::string url_digest;  // the URL itself may be secret
-  // These describe the file that the server has sent last.
-  std::string etag;
-  std::string modified;
+// What a node remembers of the file that a server has sent last. It is in the run directory, so a check
+// writes nothing to the card, and a reboot only costs one more header.
+struct UrlCache {
+  std::string etag = {};
+  std::string modified = {};
   uint64_t size_bytes = 0;  // 0: unknown
-  std::string header;       // its first three lines
+  std::string header = {};  // its first three lines
   bool is_damaged = false;  // its bytes did not match the header
   // Identifies a shared file that was fetched whole, and did not match.
-  std::string damaged_shared_file;
+  std::string damaged_shared_file = {};
 
-  // Of a channel: the timer's runs that have failed in a row. Of one URL: those that were killed.
-  uint64_t failure_count = 0;
-  std::string awaited_claim;  // of another manager
-  uint64_t wait_count = 0;    // the timer's runs that have found this claim
-
-  // Returns an empty cache if the file is missing or belongs to another URL.
-  static ChannelCache load(const std::string& path, const std::string& url);
-  // Errors: kIo.
-  Status save(const std::string& path) const;
+  static constexpr auto kFields =
+      field_list(field(1, "ETag", &UrlCache::etag), field(2, "Modified", &UrlCache::modified),
+                 field(3, "Size", &UrlCache::size_bytes), field(4, "Header", &UrlCache::header),
+                 field(5, "Damaged", &UrlCache::is_damaged),
+                 field(6, "DamagedSharedFile", &UrlCache::damaged_shared_file));
+  bool operator==(const UrlCache&) const = default;
 };
 
 // Checks for room for a download that may be what repairs a full disk, and so may take most of the
@@ -48,7 +42,7 @@ class RemoteBundle {
  public:
   // `settings`, `trust` and `cache` must outlive this object. `path`: the directory for downloads.
   RemoteBundle(registry::Url url, const registry::Settings& settings, const bundle::Trust& trust,
-               ChannelCache& cache, std::string path);
+               UrlCache& cache, std::string path);
 
   // "the file at https://HOST". The rest of the URL may be secret.
   std::string title() const { return "the file at " + url_.origin(); }
@@ -80,7 +74,7 @@ class RemoteBundle {
 
   const registry::Url url_;
   const bundle::Trust& trust_;
-  ChannelCache& cache_;
+  UrlCache& cache_;
   const std::string path_;
   const os::Cancellation never_;
   registry::WebClient client_;

@@ -2,9 +2,8 @@
 
 #include <unistd.h>
 
-#include "core/base/amount.h"
 #include "core/base/base64.h"
-#include "core/base/text.h"
+#include "core/wire/codec.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
@@ -28,21 +27,10 @@ struct UploadNote {
   uint64_t failure_count = 0;
   bool is_run_open = false;
 
-  static UploadNote load(const std::string& path) {
-    const std::string text = os::read_small_file(path).value_or("");
-    const auto words = split_nonempty(text, ' ');
-    if (words.size() < 3) return {};
-    return {words.size() > 3 ? std::string(words[3]) : "", parse_count(words[0]).value_or(0),
-            parse_count(words[1]).value_or(0), words[2] == "open"};
-  }
-
-  Status save(const std::string& path) const {
-    return os::write_file_atomically(path,
-                                     std::to_string(runs_to_skip) + " " +
-                                         std::to_string(failure_count) +
-                                         (is_run_open ? " open " : " closed ") + digest,
-                                     0600);
-  }
+  static constexpr auto kFields = field_list(field(1, "Digest", &UploadNote::digest),
+                                             field(2, "RunsToSkip", &UploadNote::runs_to_skip),
+                                             field(3, "Failures", &UploadNote::failure_count),
+                                             field(4, "RunOpen", &UploadNote::is_run_open));
 };
 
 // A redirect is a failure: the login page of a guest network would answer it with 200.
@@ -62,10 +50,10 @@ Status put_report(const config::Settings& settings, const registry::Url& url, st
   return unavailable(start + "the server responded with status " + std::to_string(status));
 }
 
-Status upload_if_due(const ChannelOptions& options, const std::string& error_path,
+Status upload_if_due(const UpdaterOptions& options, const std::string& error_path,
                      UploadNote& note) {
   // A node that knows nothing about the site must not replace the report of one that does.
-  auto report = fleet::fetch_report(options.install.endpoint, options.settings);
+  auto report = fleet::fetch_report(options.endpoint, options.settings);
   if (!report.ok()) {
     note.failure_count = 0;
     return report.error().code == Errc::kPrecondition ? Status() : report.error();
@@ -74,7 +62,7 @@ Status upload_if_due(const ChannelOptions& options, const std::string& error_pat
   std::erase_if(report->problems, [&](const schema::Problem& one) {
     return one.kind == "report-failing" && one.name == report->reporter;
   });
-  ES_TRY(const Json info, EngineClient(options.install.endpoint).get("/info"));
+  ES_TRY(const Json info, EngineClient(options.endpoint).get("/info"));
   ES_TRY(
       const registry::Url url,
       current_report_url(options.settings, read_stored_channels(text_at(info, "/DockerRootDir"))));
@@ -98,14 +86,14 @@ Status upload_if_due(const ChannelOptions& options, const std::string& error_pat
 
 }  // namespace
 
-Status upload_report(const ChannelOptions& options, const std::string& run_dir, UploadTime time) {
+Status upload_report(const UpdaterOptions& options, const std::string& run_dir, UploadTime time) {
   const std::string error_path = config::report_error_in(run_dir);
   if (options.settings.report_url.empty()) {
     unlink(error_path.c_str());
     return {};
   }
   const std::string path = run_dir + "/report.note";
-  UploadNote note = UploadNote::load(path);
+  UploadNote note = wire::decode<UploadNote>(os::read_small_file(path).value_or("")).value_or({});
   const bool is_before = time == UploadTime::kBeforeChannels;
   // systemd ends a run whose download takes hours, so the next one makes up for its report.
   const bool was_cut_short = is_before && note.is_run_open;
@@ -114,7 +102,7 @@ Status upload_report(const ChannelOptions& options, const std::string& run_dir, 
       was_cut_short || !is_before ? upload_if_due(options, error_path, note) : Status();
   if (note.failure_count == 0) unlink(error_path.c_str());
   note.is_run_open = is_before;
-  const Status saved = note.save(path);
+  const Status saved = os::write_file_atomically(path, wire::encode(note), 0600);
   return sent.ok() ? saved : sent;
 }
 

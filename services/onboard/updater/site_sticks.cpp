@@ -38,7 +38,7 @@ Result<std::multimap<std::string, std::string>> SiteSticks::find(const std::stri
 Status SiteSticks::write_reports(const Console& console) {
   if (sticks_.empty()) return {};
   const std::string name = site_ + ".json";
-  ES_TRY(const auto report, fleet::fetch_report(options_.install.endpoint, options_.settings));
+  ES_TRY(const auto report, fleet::fetch_report(options_.endpoint, options_.settings));
   for (const auto& stick : sticks_) {
     const std::string note_path = directory_ + "/reported." + stick->device();
     const std::string note = layers::digest_of(stick->insertion() + fleet::report_digest(report));

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/onboard/updater/channels.h"
+#include "services/onboard/updater/options.h"
 #include "services/onboard/updater/usb_stick.h"
 
 namespace es::client::channel {
@@ -14,7 +14,7 @@ namespace es::client::channel {
 class SiteSticks {
  public:
   // The references must outlive this object. `directory` is in memory.
-  SiteSticks(EngineClient& engine, const ChannelOptions& options, std::string directory)
+  SiteSticks(EngineClient& engine, const UpdaterOptions& options, std::string directory)
       : engine_(engine), options_(options), directory_(std::move(directory)) {}
 
   // Mounts the sticks, and returns the paths of their bundles by series. A file that is not trusted
@@ -29,7 +29,7 @@ class SiteSticks {
 
  private:
   EngineClient& engine_;
-  const ChannelOptions& options_;
+  const UpdaterOptions& options_;
   const std::string directory_;
   std::string site_;
   std::vector<std::unique_ptr<UsbStick>> sticks_;

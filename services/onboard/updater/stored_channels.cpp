@@ -3,6 +3,7 @@
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "services/shared/config/settings.h"
 
 namespace es::client::channel {
 
@@ -16,14 +17,19 @@ struct StoredChannelsFile {
   static constexpr auto kFields = field_list(field(1, "Channels", &StoredChannelsFile::channels));
 };
 
-std::string stored_channels_path(const std::string& data_dir) { return data_dir + "/channel-urls"; }
-
 }  // namespace
 
 StoredChannels read_stored_channels(const std::string& data_dir) {
   const std::string bytes =
-      os::read_file(stored_channels_path(data_dir), kMaxStoredChannelsBytes).value_or("");
+      os::read_file(config::stored_channels_in(data_dir), kMaxStoredChannelsBytes).value_or("");
   return wire::decode<StoredChannelsFile>(bytes).value_or({}).channels;
+}
+
+std::vector<Channel> stored_rows(const std::string& data_dir) {
+  std::vector<Channel> rows;
+  for (const auto& [name, settings] : read_stored_channels(data_dir))
+    rows.push_back({.name = name, .settings = settings});
+  return rows;
 }
 
 Status store_channels(const std::string& data_dir, const std::vector<Channel>& rows) {
@@ -34,7 +40,7 @@ Status store_channels(const std::string& data_dir, const std::vector<Channel>& r
     if (settings != ChannelSettings()) file.channels[row.name] = std::move(settings);
   }
   if (file.channels == read_stored_channels(data_dir)) return {};
-  return os::write_file_atomically(stored_channels_path(data_dir), wire::encode(file), 0600);
+  return os::write_file_atomically(config::stored_channels_in(data_dir), wire::encode(file), 0600);
 }
 
 }  // namespace es::client::channel

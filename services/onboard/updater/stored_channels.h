@@ -14,6 +14,8 @@ using StoredChannels = std::map<std::string, ChannelSettings>;  // by the name o
 
 // A file that is missing or damaged counts as empty.
 StoredChannels read_stored_channels(const std::string& data_dir);
+// Returns the same as rows that have nothing but their settings.
+std::vector<Channel> stored_rows(const std::string& data_dir);
 // Writes nothing if the file has these URLs. Errors: kIo.
 Status store_channels(const std::string& data_dir, const std::vector<Channel>& rows);
 

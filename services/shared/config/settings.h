@@ -28,6 +28,14 @@ constexpr const char* kDefaultSocketGroup = "edgeswarm";
 inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
 // Returns the path of the file in which the timer tells the daemon why its reports do not arrive.
 inline std::string report_error_in(const std::string& run_dir) { return run_dir + "/report.error"; }
+// Returns the path of the file with a line for each host of a bundle-url that does not answer the timer.
+inline std::string failing_hosts_in(const std::string& run_dir) {
+  return run_dir + "/failing-hosts";
+}
+// Returns the path of the file in which a manager keeps the URLs that bundles have set.
+inline std::string stored_channels_in(const std::string& data_dir) {
+  return data_dir + "/channel-urls";
+}
 
 // How a board reaches its network, and who can log in. `edgeswarm provision` applies these.
 struct BoardSettings {
@@ -38,7 +46,8 @@ struct BoardSettings {
   std::string gateway;
   std::vector<std::string> name_servers;
   std::vector<std::string> ssh_keys;
-  std::vector<std::string> overlays = {};  // of the device tree: "spi"
+  std::vector<std::string> overlays = {};     // of the device tree: "spi"
+  std::vector<std::string> disk_labels = {};  // of file systems to mount at /media/LABEL
 };
 
 // A search of the LAN finds 32 boards, which with the first one must be a majority.

@@ -79,4 +79,10 @@ SystemAge compare_systems(const bundle::Part& system, const SystemDescription& r
              : SystemAge::kNewer;
 }
 
+Result<SystemOffer> system_offer(const bundle::Manifest& manifest, const Platform& node,
+                                 const SystemDescription& running) {
+  ES_TRY(const bundle::Part* const part, system_for(manifest, node, running));
+  return part == nullptr ? SystemOffer() : SystemOffer{part, compare_systems(*part, running)};
+}
+
 }  // namespace es::upgrade

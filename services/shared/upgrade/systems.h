@@ -36,4 +36,15 @@ enum class SystemAge { kOlder, kSame, kNewer };
 // A version is DATE-KERNEL-CHECKSUM. Another build with the same date and kernel is newer.
 SystemAge compare_systems(const bundle::Part& system, const SystemDescription& running);
 
+// What a bundle has for the system of one node.
+struct SystemOffer {
+  const bundle::Part* part = nullptr;  // as from system_for()
+  SystemAge age = SystemAge::kOlder;   // also without a part
+
+  bool is_needed() const { return age == SystemAge::kNewer; }
+};
+// Errors: those of system_for().
+Result<SystemOffer> system_offer(const bundle::Manifest& manifest, const Platform& node,
+                                 const SystemDescription& running);
+
 }  // namespace es::upgrade

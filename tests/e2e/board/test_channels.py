@@ -122,9 +122,17 @@ def channel(lab):
     lab["m3"].call("stack", "rm", "--detach=false", one.name)
 
 
-def kill(run):
+def command_pid(run):
     """`run` is nsenter, and its child the command."""
-    os.kill(int(pathlib.Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text()), 9)
+    return int(wait_for("the command", pathlib.Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text))
+
+
+def open_files(run):
+    return subprocess.run(["ls", "-l", f"/proc/{command_pid(run)}/fd"], capture_output=True, text=True, check=False).stdout
+
+
+def kill(run):
+    os.kill(command_pid(run), 9)
     run.communicate()
 
 
@@ -243,11 +251,10 @@ def test_crawling_server(lab, channel):
     """Runs that are killed become a problem, and a second server gets its turn."""
     channel.publish()
     channel.configure(f"{lab.www.nginx}/crawling")
-    cache = pathlib.Path(lab["m1"].run_dir, "channels", f"{channel.name}.0")
-    for count in range(1, RUNS_UNTIL_PROBLEM + 2):
+    for _ in range(RUNS_UNTIL_PROBLEM + 1):
         assert channel.problems("m1") == {}
         run = channel.start_tick()
-        wait_for("the download", lambda: cache.exists() and str(count) in cache.read_text().splitlines())
+        wait_for("the download", lambda: f"{channel.download()}/" in open_files(run))
         kill(run)
     assert "too slow" in channel.problems("m1")["bundle-unreachable"]
     channel.configure(f"{lab.www.nginx}/crawling", f"bundle-url = {channel.name}={lab.www.python}/{channel.name}")
@@ -346,7 +353,7 @@ def test_https_redirect_and_password(lab, channel):
     channel.configure(f"https://{USER}:{PASSWORD}@{address}/moved")
     expect(result := channel.tick(), 0, "Applied bundle")
     assert channel.problems() == {}
-    texts += [result[1], lab["m1"].log_tail(1000), pathlib.Path(lab["m1"].run_dir, "channels", channel.name).read_text()]
+    texts += [result[1], lab["m1"].log_tail(1000), pathlib.Path(lab["m1"].run_dir, "channels", channel.name).read_text("latin-1")]
     assert PASSWORD not in "".join(texts) and not lab["m1"].files_with(PASSWORD)
 
 
@@ -411,6 +418,7 @@ def test_window(lab, channel):
     channel.publish()
     hour = datetime.datetime.now(datetime.timezone.utc).hour
     channel.configure(lab.www.nginx, f"bundle-window = {(hour + 2) % 24}-{hour}")
+    assert channel.tick() == (0, "") and [one[3][:8] for one in lab.www.requests()] == ["bytes=0-"]  # the first run after a boot
     assert channel.tick() == (0, "") and not lab.www.requests()
     channel.configure(lab.www.nginx, "bundle-window = at night")
     expect(channel.tick(), 1, "bundle-window: must be like")

@@ -98,7 +98,8 @@ def test_a_thief_cannot_keep_a_newer_list_away(lab):
     assert release_after(lab, 2) == "0.5"
     hour = datetime.datetime.now(datetime.timezone.utc).hour
     publish(lab, create(lab, "stolen", 1, HUGE, "--window", f"{(hour + 5) % 24}-{(hour + 6) % 24}"), "thief")
-    assert release_after(lab, 1) == f"1.{HUGE}"
+    lab["m1"].on_board("bundle", "apply", "--config", lab.config)  # The timer would wait for the thief's window.
+    assert release_after(lab, 0) == f"1.{HUGE}"
     lab["m1"].es("backup", "create", *STATE_ONLY, *key_flags(lab), f"{lab.directory}/old.backup")
     await_list(lab["w1"], 1)
     lab["w1"].shut_down()

@@ -174,17 +174,17 @@ def test_program_of_the_system(lab):
 
 def test_bundle_apply(lab):
     systems, board = lab.systems, lab["m1"]
-    result = board.apply(systems.system_bundle(systems.system(fault="no daemon")))
+    result = board.apply("--local", systems.system_bundle(systems.system(fault="no daemon")))
     assert result.returncode == 0 and "The board reboots" in result.stdout, result
     systems.reboot_until("the reason", lambda: "did not start" in str(board.get("/info")["Warnings"]), 60)
     assert "did not start" in wait_problem(board, "system-failed", "m1")["Cause"]
     cut_power(board)
     wait_problem(board, "system-failed", "m1")
     bundle = systems.system_bundle(systems.system())
-    assert board.apply(bundle).returncode == 0
+    assert board.apply("--local", bundle).returncode == 0
     boot_the_trial(board)
     wait_for("the commit", board.has_committed, 60)
-    assert board.boots[-1] == systems.version and "is already applied" in board.apply(bundle).stdout
+    assert board.boots[-1] == systems.version and "is already applied" in board.apply("--local", bundle).stdout
     wait_for("the end of the problem", lambda: ("system-failed", "m1") not in problems(board))
 
 

@@ -87,7 +87,7 @@ def apply_program(sequence, program):
     with open("/run/program", "wb") as file:
         file.write(program)
     sh(f"edgeswarm bundle create -k /run/key --sequence {sequence} -p /run/program /run/a.bundle")
-    return subprocess.run(["edgeswarm", "bundle", "apply", "/run/a.bundle"], capture_output=True, text=True, check=False)
+    return subprocess.run(["edgeswarm", "bundle", "apply", "--local", "/run/a.bundle"], capture_output=True, text=True, check=False)
 
 
 def test_bundle(lab):

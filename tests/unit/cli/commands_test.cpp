@@ -17,6 +17,7 @@
 #include "services/client/cli/commands.h"
 #include "services/client/console/human.h"
 #include "services/daemon/api/docker_api.h"
+#include "services/onboard/commands/table.h"
 #include "services/shared/http/server.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/cli/recorder.h"
@@ -70,7 +71,8 @@ class Cluster {
     recorder.console.is_terminal = columns != 0;
     recorder.console.columns = columns;
     Output output;
-    output.code = dispatch(std::move(words), "unix://" + socket(), recorder.console);
+    output.code =
+        dispatch(std::move(words), "unix://" + socket(), recorder.console, nullptr, &kOnboard);
     output.out = recorder.out;
     output.err = recorder.err;
     CAPTURE(output.err);

@@ -16,7 +16,7 @@ Result<int> provision(Call& call) {
   declare_config(syntax, path);
   syntax.text(directory, "output", "DIR", "Write the files below DIR (default /run)");
   syntax.flag(has_only_changes, "changes",
-              "On Raspberry Pi OS: apply only the edited lines for Wi-Fi and SSH");
+              "On Raspberry Pi OS: apply only the edited lines for Wi-Fi, SSH and disks");
   if (const auto code = syntax.parse()) return *code;
 
   if (call.onboard == nullptr) return needs_board("provision");

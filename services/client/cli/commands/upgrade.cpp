@@ -10,7 +10,6 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/console/document.h"
-#include "services/client/console/terminal.h"
 #include "services/client/engine/published_release.h"
 #include "services/client/engine/signing_key.h"
 #include "services/client/progress/upgrade_progress.h"
@@ -20,17 +19,6 @@
 namespace es::client::cli {
 
 namespace {
-
-// Each manager hands the key to its next daemon by itself. But after a power cut in the middle,
-// only the operator can unlock it.
-Status confirm_unlock_key(const Console& console, EngineClient& engine) {
-  ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
-  const std::string key = text_at(response, "/UnlockKey");
-  if (key.empty() || trimmed(prompt(console, "Enter the unlock key: ", true)) == key) return {};
-  return Error{Errc::kUnauthorized,
-               "the managers are locked when they restart, and this is not the unlock key; enter "
-               "it, or pass it on standard input"};
-}
 
 // Each node goes back to its own previous program. They differ if an upgrade has replaced another.
 Status check_one_version(EngineClient& engine) {
@@ -122,7 +110,7 @@ Result<int> upgrade_cluster(Call& call) {
   bool reboots = false;
   if (is_rollback) {
     reboots = std::ranges::any_of(before.nodes, &schema::UpgradeNode::card_layout);
-    ES_CHECK(confirm_unlock_key(call.console, engine));
+    ES_CHECK(bundles::confirm_unlock_key(call.console, engine));
     ES_TRY(const Json started,
            engine.post(kUpgradePath, json::write(schema::UpgradeRequest{"", "", true})));
     id = text_at(started, "/ID");
@@ -137,7 +125,7 @@ Result<int> upgrade_cluster(Call& call) {
       ES_CHECK(bundles::offer_key_list(engine, list.text));
     ES_CHECK(bundles::check_own_site(engine, "", file.header().manifest, path));
     ES_TRY(reboots, bundles::check_bundle_fits(call.console, engine, file, before.nodes));
-    ES_CHECK(confirm_unlock_key(call.console, engine));
+    ES_CHECK(bundles::confirm_unlock_key(call.console, engine));
     ES_TRY(id, bundles::start_upgrade(engine, file));
   }
   const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
