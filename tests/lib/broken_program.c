@@ -9,6 +9,8 @@
 const char commit_time[] = "edgeswarm commit time: " COMMIT_TIME;
 
 int main(int argc, char** argv) {
+  const int is_updater = argc > 1 && strcmp(argv[1], "bundle") == 0;
+  if (is_updater && strcmp(FAULT, "no uplink") == 0 && unshare(CLONE_NEWNET) != 0) return 1;
   if (argc < 2 || strcmp(argv[1], "daemon") != 0 || strcmp(argv[argc - 1], "--help") == 0)
     return execv(REAL, argv);
   if (strcmp(FAULT, "crash") == 0) raise(SIGSEGV);

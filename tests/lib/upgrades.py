@@ -46,7 +46,8 @@ class Builds:
         return self.of_year(self.year)
 
     def broken(self, fault, working=None):
-        """The path of a newer program. `fault`: "crash", "late crash" (after a second), "hang" or "no network".
+        """The path of a newer program. `fault`: "crash", "late crash" (after a second), "hang", "no network",
+        or "no uplink" for `bundle` alone.
 
         `working`: where the boards find the program under test, if they have a file system of their own.
         """

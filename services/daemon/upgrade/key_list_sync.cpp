@@ -43,6 +43,7 @@ bool may_bring_key_list(const api::Notification& notification) {
 
 config::Settings reread_settings(const config::Settings& settings) {
   config::Settings current;
+  current.run_dir = settings.run_dir;
   const std::string path =
       settings.config_file.empty() ? config::kDefaultConfigFile : settings.config_file;
   return config::apply_config_file(path, current).ok() ? current : config::Settings();

@@ -83,9 +83,10 @@ bool has_ssh_server() {
 }
 
 // Returns true if a program is staged. The change ends last, so the next start repeats all of this.
-Result<bool> end_system_change(const std::string& data_dir, const upgrade::BootCard& card,
+Result<bool> end_system_change(const config::Settings& settings, const upgrade::BootCard& card,
                                std::string error, UpgradeFault fault,
                                const os::Cancellation& cancellation) {
+  const std::string& data_dir = settings.data_dir;
   ES_TRY(const os::FileHandle lock, upgrade::lock_installation(data_dir, true));
   upgrade::SystemSlots slots(data_dir, card);
   upgrade::ProgramFiles files(data_dir);
@@ -95,7 +96,7 @@ Result<bool> end_system_change(const std::string& data_dir, const upgrade::BootC
   Result<bool> is_staged = false;
   if (error.empty() && !change.bundle.empty())
     is_staged = files.stage_shipped(card.shipped_program(), change.bundle, os::program_path(),
-                                    change.order, cancellation);
+                                    change.order, settings, cancellation);
   ES_CHECK(cancellation.check());
   if (!is_staged.ok()) error = is_staged.error().message;
   const bool has_program = is_staged.ok() && *is_staged;
@@ -285,7 +286,7 @@ void SystemTrial::end(const std::string& error, UpgradeFault fault) {
     ports_.log.error("keeping the previous system", {{"reason", error}});
   jobs_.start<bool>(
       [this, error, fault](const loop::Job& job) {
-        return end_system_change(ports_.settings.data_dir, card_, error, fault, job.cancellation());
+        return end_system_change(ports_.settings, card_, error, fault, job.cancellation());
       },
       [this](const Result<bool>& has_program) {
         if (has_program.ok() && *has_program)

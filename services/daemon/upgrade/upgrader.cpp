@@ -67,7 +67,8 @@ struct UpgradeReceiver {
   upgrade::ProgramFiles files{settings.data_dir};
   const std::optional<upgrade::BootCard> card = upgrade::BootCard::find();
   const std::string installed = os::program_path();
-  const bundle::Trust trust = upgrade::read_trust(reread_settings(settings), settings.data_dir);
+  const config::Settings present_settings = reread_settings(settings);
+  const bundle::Trust trust = upgrade::read_trust(present_settings, settings.data_dir);
 };
 
 Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest) const {
@@ -78,7 +79,7 @@ Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest
   const auto programs = upgrade::programs_for(manifest, node.platform);
   if (!programs.ok()) return about_bundle(programs.error());
   const SystemDescription running = card ? card->description() : SystemDescription();
-  const auto system = upgrade::system_for(manifest, node.platform, running);
+  const auto system = upgrade::system_offer(manifest, node.platform, running);
   if (!system.ok()) return about_bundle(system.error());
   NewerParts newer;
   if (programs->edgeswarm != nullptr) {
@@ -89,12 +90,10 @@ Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest
           "goes back");
     if (age == upgrade::ProgramAge::kNewer) newer.programs = *programs;
   }
-  if (*system == nullptr) return newer;
-  const upgrade::SystemAge age = upgrade::compare_systems(**system, running);
-  newer.runs_its_system = age == upgrade::SystemAge::kSame;
-  if (age != upgrade::SystemAge::kNewer) return newer;
+  newer.runs_its_system = system->age == upgrade::SystemAge::kSame;
+  if (!system->is_needed()) return newer;
   if (node.has_autolock) return precondition(upgrade::kAutolockForbidsReboot);
-  newer.system = *system;
+  newer.system = system->part;
   return newer;
 }
 
@@ -135,8 +134,9 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
   if (parts.is_empty()) {
     if (!parts.runs_its_system) return Staged::kNothing;
     // The system has passed its trial in an earlier roll-out, but its program may not have.
-    ES_TRY(const bool is_staged, files.stage_shipped(card->shipped_program(), header.digest,
-                                                     installed, order.id, cancellation));
+    ES_TRY(const bool is_staged,
+           files.stage_shipped(card->shipped_program(), header.digest, installed, order.id,
+                               present_settings, cancellation));
     return is_staged ? Staged::kProgram : Staged::kNothing;
   }
   ES_TRY(const auto file, bundle::BundleFile::open(files.bundle_path(), &trust));
@@ -149,7 +149,7 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
     return Staged::kSystem;
   }
   ES_TRY(const auto programs, upgrade::programs_for(file.header().manifest, node.platform));
-  ES_CHECK(files.stage(file, programs, installed, order.id, cancellation));
+  ES_CHECK(files.stage(file, programs, installed, order.id, present_settings, cancellation));
   if (parts.system != nullptr) ES_CHECK(files.mark_partial());
   return Staged::kProgram;
 }

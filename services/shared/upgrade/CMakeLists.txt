@@ -1,1 +1,1 @@
-es_module(upgrade DEPS base model wire json images bundle config linux version)
+es_module(upgrade DEPS base model updater wire json images bundle config linux version)

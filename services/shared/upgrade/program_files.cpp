@@ -19,6 +19,7 @@
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/runtime/child_process.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/shared/upgrade/channel_probe.h"
 #include "services/shared/upgrade/series.h"
 
 namespace es::upgrade {
@@ -196,7 +197,7 @@ Status ProgramFiles::save_staged(ProgramChange change) {
 
 Status ProgramFiles::stage(const bundle::BundleFile& bundle, const Programs& programs,
                            const std::string& installed, uint64_t order,
-                           const os::Cancellation& cancellation) {
+                           const config::Settings& settings, const os::Cancellation& cancellation) {
   ES_TRY(ProgramChange change, begin_change(installed, order));
   change.bundle = bundle.header().digest;
   change.program = programs.edgeswarm->digest;
@@ -213,6 +214,9 @@ Status ProgramFiles::stage(const bundle::BundleFile& bundle, const Programs& pro
     if (staged.ok())
       staged = stage_part(bundle, *programs.crun, {crun + kNext, "--version"}, cancellation);
   }
+  if (staged.ok())
+    staged = check_uses_channels(installed, change.target + kNext, "the bundle's program",
+                                 data_dir_, settings, cancellation);
   if (staged.ok()) return save_staged(std::move(change));
   ES_CHECK(remove_staged(change.target));
   return staged;
@@ -242,6 +246,7 @@ Result<bool> ProgramFiles::stage_previous(const std::string& bundle, const std::
 
 Result<bool> ProgramFiles::stage_shipped(const std::string& shipped, const std::string& bundle,
                                          const std::string& installed, uint64_t order,
+                                         const config::Settings& settings,
                                          const os::Cancellation& cancellation) {
   const std::string program = os::read_file(shipped, kMaxProgramBytes).value_or("");
   const std::weak_ordering age =
@@ -259,6 +264,10 @@ Result<bool> ProgramFiles::stage_shipped(const std::string& shipped, const std::
     staged =
         stage_bytes(*crun, "the crun of the new system",
                     {runtime::crun_path_for(change.target) + kNext, "--version"}, cancellation);
+  if (staged.ok())
+    staged =
+        check_uses_channels(installed, change.target + kNext, "the edgeswarm of the new system",
+                            data_dir_, settings, cancellation);
   if (!staged.ok()) {
     ES_CHECK(remove_staged(change.target));
     return staged.error();

@@ -7,6 +7,7 @@
 
 #include "platform/linux/os/cancellation.h"
 #include "services/shared/bundle/bundle_file.h"
+#include "services/shared/config/settings.h"
 #include "services/shared/upgrade/program_record.h"
 #include "services/shared/upgrade/programs.h"
 
@@ -42,9 +43,11 @@ class ProgramFiles {
 
   // These begin a change of the program at the path `installed`, in place of one that has not come
   // to its trial. `order`: as in ProgramChange. Pre: the caller holds lock_installation(). Errors:
-  // kUnavailable during a trial; kInvalid if the program does not run; kCorrupt.
+  // kUnavailable during a trial; kInvalid if the program does not run, or cannot use the channels of
+  // `settings`; kCorrupt.
   Status stage(const bundle::BundleFile& bundle, const Programs& programs,
-               const std::string& installed, uint64_t order, const os::Cancellation& cancellation);
+               const std::string& installed, uint64_t order, const config::Settings& settings,
+               const os::Cancellation& cancellation);
   // Returns false, and does nothing, unless the program is from the bundle with this digest.
   Result<bool> stage_previous(const std::string& bundle, const std::string& installed,
                               uint64_t order);
@@ -53,6 +56,7 @@ class ProgramFiles {
   // this digest. Returns false, and does nothing, unless it is from a later commit.
   Result<bool> stage_shipped(const std::string& shipped, const std::string& bundle,
                              const std::string& installed, uint64_t order,
+                             const config::Settings& settings,
                              const os::Cancellation& cancellation);
 
   // The rest needs a change in progress, and follows its phases.

@@ -31,7 +31,7 @@ struct ProgramRig {
     REQUIRE(write_bundle(path, {"field", 7, {}}, contents, crypto::PrivateKey::generate()).ok());
     const BundleFile file = BundleFile::open(path).value();
     return files().stage(file, {&file.parts()[0], with_crun ? &file.parts()[1] : nullptr}, program,
-                         1, os::Cancellation());
+                         1, config::Settings(), os::Cancellation());
   }
   // Of edgeswarm and crun; "-" if there is no such file.
   std::string versions(const std::string& suffix = "") const {
