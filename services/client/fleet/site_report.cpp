@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/model/key_list.h"
 #include "platform/linux/layers/byte_source.h"
+#include "platform/linux/os/file.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/console/document.h"
@@ -103,6 +104,7 @@ SiteReport report_of(const schema::Overview& overview, bool with_logs) {
            shortened(node.version), shortened(node.system)});
     }
   }
+  if (overview.backup) report.backup_age_s = overview.backup->age_s;
   if (overview.problems) report.problems = *overview.problems;
   for (schema::Problem& problem : report.problems) {
     problem.name = shortened(problem.name);
@@ -110,6 +112,12 @@ SiteReport report_of(const schema::Overview& overview, bool with_logs) {
     problem.command = reported_cause(problem.command, with_logs);
   }
   return report;
+}
+
+std::string run_directory(const std::string& endpoint, const config::Settings& settings) {
+  if (!os::exists(endpoint)) return settings.run_dir;
+  const std::string socket = os::resolved_path(endpoint);
+  return socket.substr(0, socket.rfind('/'));
 }
 
 Result<SiteReport> fetch_report(const std::string& endpoint, const config::Settings& settings) {
@@ -124,6 +132,10 @@ Result<SiteReport> fetch_report(const std::string& endpoint, const config::Setti
   report.site_key = own.public_part;
   report.key_list =
       read_as<SignedKeyList>(engine.get("/edgeswarm/v1/key-list")).value_or({}).version;
+  const std::string hosts =
+      os::read_small_file(config::failing_hosts_in(run_directory(endpoint, settings))).value_or("");
+  for (const std::string_view host : split_nonempty(hosts, '\n'))
+    report.failing_card_hosts.emplace_back(host);
   if (settings.reports_logs) report.failed_tasks = fetch_failed_tasks(engine, overview);
   return report;
 }
@@ -146,6 +158,7 @@ std::string report_text(SiteReport report) {
 // The causes of most problems have ages or readings, and the output of a crash loop has times.
 std::string report_digest(SiteReport report) {
   report.time = {};
+  if (report.backup_age_s) report.backup_age_s = 0;
   for (schema::Problem& problem : report.problems) {
     if (problem.object != "bundle") problem.cause = problem.command = "";
   }

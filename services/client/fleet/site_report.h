@@ -55,6 +55,9 @@ struct SiteReport {
   std::vector<schema::Problem> problems;  // errors come first
   std::vector<FailedTask> failed_tasks;
   bool is_truncated = false;
+  // The hosts of the reporter's bundle-url that did not answer its last request.
+  std::vector<std::string> failing_card_hosts;
+  std::optional<int64_t> backup_age_s;  // of the last good backup of the schedule, if there is one
 
   static constexpr auto kFields = field_list(
       field(1, "Format", &SiteReport::format), field(2, "Site", &SiteReport::site),
@@ -63,12 +66,17 @@ struct SiteReport {
       field(7, "Reporter", &SiteReport::reporter), field(8, "Channels", &SiteReport::channels),
       field(9, "Nodes", &SiteReport::nodes), field(10, "Problems", &SiteReport::problems),
       field(11, "FailedTasks", &SiteReport::failed_tasks),
-      field(12, "Truncated", &SiteReport::is_truncated));
+      field(12, "Truncated", &SiteReport::is_truncated),
+      field(13, "FailingCardHosts", &SiteReport::failing_card_hosts),
+      field(14, "BackupAge", &SiteReport::backup_age_s));
 };
 
 // Returns the part of a report that the overview has. Of a URL, only the server remains. The output
 // of health checks remains only `with_logs`.
 SiteReport report_of(const schema::Overview& overview, bool with_logs);
+
+// Returns the run directory of the daemon at `endpoint`, whatever the settings say.
+std::string run_directory(const std::string& endpoint, const config::Settings& settings);
 
 // Asks a manager, which needs no quorum. Errors: kPrecondition if the node is none; those of
 // fetch_overview().

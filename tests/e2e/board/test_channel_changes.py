@@ -9,12 +9,15 @@ import subprocess
 
 import pytest
 
+from lib.lan import SWITCH_ADDRESS
 from lib.programs import SLEEPER
 from lib.status import problems
 from lib.upgrades import Builds
 from lib.usb_stick import UsbStick
 from lib.waiting import wait_for
 from lib.web_servers import WebServers
+
+RUNS_PER_POLL = 8
 
 
 @pytest.fixture(scope="module")
@@ -109,12 +112,16 @@ def test_move(lab):
     series.create(at=["new"])
     moved = series.tick(on="m2")
     assert moved == series.sequence
+    # The URL of the cards is now asked only at each eighth run.
     series.create(at=["old"])
-    assert series.tick(on="m3") == moved
+    assert [series.tick(on="m2") for _ in range(RUNS_PER_POLL)] == (RUNS_PER_POLL - 1) * [moved] + [moved + 1]
     series.create("--window", closed_window(), at=["new"])
-    closed = series.tick()
-    series.create(at=["new"])
-    assert series.tick(on="m2") == closed == series.sequence - 1
+    assert series.tick() == moved + 1
+    lab["m1"].on_board("bundle", "apply", "--config", series.config, "--name", "move").check_returncode()
+    series.create(series.stack("waits"), at=["new"])
+    assert series.tick(on="m2") == moved + 2
+    series.create("--window", "any", at=["new"])
+    assert [series.tick(on="m2") for _ in range(RUNS_PER_POLL)][-1] == series.sequence
     assert "hush" not in str([lab["m1"].get(path) for path in ("/info", "/swarm", "/edgeswarm/v1/overview")])
     assert not any("hush" in board.log_tail(1000) for board in lab.boards.values())
 
@@ -129,6 +136,11 @@ def test_reports_follow_the_channel(lab):
     series.create(at=["reports/moved"])
     assert series.tick() == 2
     assert json.loads((reports / "reports/old.json").read_text())["Site"] == "berlin" and not (reports / "old.json").exists()
+    pathlib.Path(lab.www.root, "told").unlink()
+    for _ in range(RUNS_PER_POLL):
+        series.tick()
+    report = json.loads((reports / "reports/old.json").read_text())
+    assert report["FailingCardHosts"] == [SWITCH_ADDRESS] and not series.problems()
 
 
 def test_stick(lab):
