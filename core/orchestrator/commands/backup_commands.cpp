@@ -44,6 +44,9 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
     put_backup_schedule(std::nullopt, draft, context);
     return {};
   }
+  if (const auto known = backup_schedule_in(draft); command.is_if_changed && known) {
+    if (known->spec == *command.spec && known->passphrase == command.passphrase) return {};
+  }
   ES_CHECK(check_backup_spec(*command.spec));
   const size_t size = command.passphrase.size();
   if (size < kMinPassphraseBytes || size > kMaxPassphraseBytes)

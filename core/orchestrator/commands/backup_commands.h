@@ -17,10 +17,12 @@ struct CommandContext;
 struct SetBackupSchedule {
   std::optional<BackupSpec> spec = {};  // nothing: removes the schedule
   std::string passphrase = {};
+  bool is_if_changed = false;  // the same schedule stays as it is, and requests no run
 
   static constexpr auto kFields =
       field_list(field(1, "Spec", &SetBackupSchedule::spec),
-                 field(2, "Passphrase", &SetBackupSchedule::passphrase));
+                 field(2, "Passphrase", &SetBackupSchedule::passphrase),
+                 field(3, "IfChanged", &SetBackupSchedule::is_if_changed));
   bool operator==(const SetBackupSchedule&) const = default;
 };
 

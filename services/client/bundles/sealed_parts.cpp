@@ -2,6 +2,8 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+
 #include "core/base/printable.h"
 #include "core/model/site.h"
 #include "platform/linux/crypto/hpke.h"
@@ -38,6 +40,14 @@ Content pack_alerts(const std::vector<schema::AlertRequest>& alerts) {
   return content;
 }
 
+Content pack_backup_schedule(const schema::BundledSchedule& schedule) {
+  Content content;
+  content.part.kind = PartKind::kBackup;
+  content.part.name = "schedule";
+  content.bytes = json::print(json::write(schedule));
+  return content;
+}
+
 Status address_to_site(const Recipient& site, const crypto::PrivateKey& key, Manifest& manifest,
                        std::vector<Content>& contents) {
   manifest.site = site.name;
@@ -46,6 +56,8 @@ Status address_to_site(const Recipient& site, const crypto::PrivateKey& key, Man
     Part& part = content.part;
     if (part.kind == PartKind::kAlerts && site.public_key.empty())
       return invalid("a bundle cannot contain alerts unless it is sealed; add --site SITE.pub");
+    if (part.kind == PartKind::kBackup && site.public_key.empty())
+      return invalid("--backup needs a sealed bundle, for its passphrase; add --site SITE.pub");
     if (!is_sealed(manifest, part)) continue;
     content.bytes.append(kSealedBlockBytes - content.bytes.size() % kSealedBlockBytes, ' ');
     const std::string info = seal_info(manifest, signer_of(key), part);
@@ -84,6 +96,37 @@ Status apply_alerts(const Console& console, EngineClient& engine, const BundleFi
     for (const Json& warning : value_at(response, "/Warnings"))
       console.warn("WARNING: " + one_line(text_of(warning)) + "\n");
   }
+  return {};
+}
+
+Status apply_backup_schedule(const Console& console, EngineClient& engine, const BundleFile& file,
+                             bool keeps_existing) {
+  constexpr const char* kTarget = "/edgeswarm/v1/backup/schedule";
+  const auto part = std::ranges::find(file.parts(), PartKind::kBackup, &Part::kind);
+  if (part == file.parts().end()) return {};
+  const Result<Json> known = engine.get(kTarget);
+  if (!known.ok() && known.error().code != Errc::kNotFound) return known.error();
+  if (known.ok() && keeps_existing) return {};
+  ES_TRY(const std::string text, read_text_part(engine, file, *part));
+  ES_TRY(auto wanted, read_as<schema::BundledSchedule>(json::parse(text)));
+  if (!wanted.spec) {
+    if (!known.ok()) return {};
+    ES_CHECK(engine.remove(kTarget));
+    console.out("Removed the schedule of backups. The files stay.\n");
+    return {};
+  }
+  // A board that was flashed again may have left a dead node with its name.
+  ES_CHECK(engine.for_each("/nodes", [&](const Json& node) {
+    const bool is_better = wanted.spec->node.empty() || text_at(node, "/Status/State") == "ready";
+    if (text_at(node, "/Description/Hostname") == wanted.node && is_better)
+      wanted.spec->node = NodeId::parse(text_at(node, "/ID")).value_or(NodeId());
+    return Status();
+  }));
+  if (wanted.spec->node.empty())
+    return precondition("the site has no node " + wanted.node +
+                        " for its backups; name another one in --backup");
+  ES_CHECK(engine.post(
+      kTarget, json::write(schema::BackupScheduleRequest{*wanted.spec, wanted.passphrase, true})));
   return {};
 }
 

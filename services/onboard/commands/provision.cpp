@@ -9,6 +9,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
+#include "services/onboard/commands/disk_mounts.h"
 #include "services/shared/config/board_files.h"
 #include "services/shared/config/config_file.h"
 
@@ -55,6 +56,8 @@ Result<int> provision_board(const Console& console, const std::string& path,
     if (const Status put = put_board_file(directory, file); !put.ok())
       errors.push_back(put.error());
   }
+  if (const Status added = add_disk_mounts(settings.board.disk_labels); !added.ok())
+    errors.push_back(added.error());
   for (const Error& error : errors) console.error("edgeswarm: " + one_line(error.message) + "\n");
   return errors.empty() ? kExitSuccess : kExitFailure;
 }

@@ -9,6 +9,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "services/onboard/commands/disk_mounts.h"
 #include "services/shared/config/config_file.h"
 
 namespace es::client::cli::site {
@@ -191,7 +192,8 @@ Status provision_changes(const std::string& settings_path) {
   ES_TRY(Lines applied, read_lines_of(kAppliedSettingsFile));
   CardChanges changes(settings.board, std::move(applied));
   for (const Status& done :
-       {changes.apply_ssh_keys(), changes.apply_wifi(), changes.apply_wifi_country()})
+       {changes.apply_ssh_keys(), changes.apply_wifi(), changes.apply_wifi_country(),
+        add_disk_mounts(settings.board.disk_labels)})
     ES_CHECK(done);
   return {};
 }

@@ -23,11 +23,12 @@ namespace es::bundle {
 constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
-enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem, kAlerts };
+enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem, kAlerts, kBackup };
 constexpr auto enum_names(PartKind) {
   return std::array{EnumName{PartKind::kImages, "images"},   EnumName{PartKind::kStack, "stack"},
                     EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"},
-                    EnumName{PartKind::kSystem, "system"},   EnumName{PartKind::kAlerts, "alerts"}};
+                    EnumName{PartKind::kSystem, "system"},   EnumName{PartKind::kAlerts, "alerts"},
+                    EnumName{PartKind::kBackup, "backup"}};
 }
 
 struct Part {
@@ -48,6 +49,11 @@ struct Part {
   bool is_delta() const { return !base_layers.empty(); }
   bool is_shared() const { return !directory.empty(); }
   uint64_t bytes_in_bundle() const { return is_shared() ? 0 : size_bytes; }
+
+  // Returns true for the small parts in JSON, which are sealed if the bundle is.
+  bool is_text() const {
+    return kind == PartKind::kStack || kind == PartKind::kAlerts || kind == PartKind::kBackup;
+  }
 
   // Returns true if the part goes to each node in a roll-out.
   bool is_upgrade() const {

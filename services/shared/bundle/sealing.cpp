@@ -24,8 +24,7 @@ std::string Recipient::to_string() const {
 }
 
 bool is_sealed(const Manifest& manifest, const Part& part) {
-  return !manifest.site_key.empty() &&
-         (part.kind == PartKind::kStack || part.kind == PartKind::kAlerts);
+  return !manifest.site_key.empty() && part.is_text();
 }
 
 // The signer comes first, because a forger can choose all the other values.

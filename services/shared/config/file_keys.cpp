@@ -92,6 +92,12 @@ Status add_bundle_url(const std::string& text, Settings& to) {
                       "two other lines have a URL for bundles of this name", url, urls);
 }
 
+// The label becomes a part of a path, and of a line in /etc/fstab. ext4 allows 16 bytes.
+bool is_disk_label(std::string_view text) {
+  const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
+  return !text.empty() && text.size() <= 16 && std::ranges::all_of(text, is_allowed);
+}
+
 // The name becomes a part of a path, and of a line for the firmware. The card knows which exist.
 Status add_overlay(const std::string& text, Settings& to) {
   bool is_name = !text.empty();
@@ -200,6 +206,12 @@ constexpr std::array kFileKeys{
             }},
     Setting{"ssh-key", add_ssh_key},
     Setting{"dt-overlay", add_overlay},
+    Setting{"disk-label",
+            [](const std::string& text, Settings& to) {
+              return add_if_valid(is_disk_label(text),
+                                  "must have 1 to 16 letters, digits, '-' and '_'", text,
+                                  to.board.disk_labels);
+            }},
 };
 
 }  // namespace

@@ -51,11 +51,24 @@ struct BackupOverview {
 // The body of POST /backup/schedule.
 struct BackupScheduleRequest {
   BackupSpec spec;
-  std::string passphrase;  // 12 to 1,024 bytes, in base 64
+  std::string passphrase;      // 12 to 1,024 bytes, in base 64
+  bool is_if_changed = false;  // the same schedule stays as it is, and starts no backup
 
   static constexpr auto kFields =
       field_list(field(1, "Spec", &BackupScheduleRequest::spec),
-                 field(2, "Passphrase", &BackupScheduleRequest::passphrase));
+                 field(2, "Passphrase", &BackupScheduleRequest::passphrase),
+                 field(3, "IfChanged", &BackupScheduleRequest::is_if_changed));
+};
+
+// The part `backup` of a bundle.
+struct BundledSchedule {
+  std::optional<BackupSpec> spec = {};  // without its node; nothing: the site has no schedule
+  std::string node = {};                // its host name, because the laptop knows no ID
+  std::string passphrase = {};          // in base 64
+
+  static constexpr auto kFields =
+      field_list(field(1, "Spec", &BundledSchedule::spec), field(2, "Node", &BundledSchedule::node),
+                 field(3, "Passphrase", &BundledSchedule::passphrase));
 };
 
 }  // namespace es::schema

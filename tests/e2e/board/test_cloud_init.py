@@ -132,10 +132,13 @@ def test_edited_card(lab, laptop):
     wait_for("the cluster", lambda: board.get("/info")["Swarm"]["ControlAvailable"], 90)
     board.sh(f"echo '{guest}' >>/root/.ssh/authorized_keys")
     board.power_off()
-    settings = (board.boot / "edgeswarm.conf").read_text().replace(old, new) + "wifi-country = DE\nwifi-ssid = Café 1\n"
+    settings = (board.boot / "edgeswarm.conf").read_text().replace(old, new) + "disk-label = BACKUP\nwifi-country = DE\nwifi-ssid = Café 1\n"
     password = " back\\slash;"
     boot_with(board, f'{settings}wifi-password = "{password}"\n')
     assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country DE"
+    # In a container, systemd ignores the lines for devices unless it is told otherwise.
+    generator = "mkdir /tmp/units; SYSTEMD_SYSFS_CHECK=0 /usr/lib/systemd/system-generators/systemd-fstab-generator /tmp/units"
+    assert board.sh(f"{generator}; grep ^What /tmp/units/media-BACKUP.mount") == "What=/dev/disk/by-label/BACKUP"
     assert laptop.sh(f"ssh -o IdentitiesOnly=yes -i new root@{board.ip} uname -n") == "y"
     assert board.sh("nmcli -s -e no -g 802-11-wireless-security.psk connection show site-wlan0 | tr ' ' _") == password.replace(" ", "_")
     board.sh("nmcli connection modify site-wlan0 wifi-sec.psk set-by-hand")

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from lib.backups import STATE_ONLY, key_flags
+from lib.backups import PASSPHRASE, STATE_ONLY, inspect, key_flags
 from lib.lan import SWITCH_ADDRESS
 from lib.registry import Registry
 from lib.waiting import wait_for
@@ -125,6 +125,24 @@ def test_only_a_changed_secret_is_a_release(lab):
     assert in_task(manager, "cat", "/run/secrets/password") == "hush-1"
     apply(manager, create(lab, *lab.stack))
     assert in_task(manager, "cat", "/run/secrets/password") == "hush-2"
+
+
+def test_the_schedule_of_backups_arrives(lab):
+    """The first backup is made at once. A bundle with the same schedule, or with none, starts no other."""
+    manager, disk = lab["m1"], pathlib.Path(lab.write("disk/note", "")).parent
+    flags = ("--backup", f"0 3 1 1 * --node m1 --dir {disk} --allow-system-disk " + " ".join(key_flags(lab)))
+    assert "needs a sealed bundle" in laptop(lab, "create", "-k", lab.key, *flags, f"{lab.directory}/open.bundle").stderr
+    apply(manager, create(lab, *flags))
+    assert not [text for text in (PASSPHRASE.encode(), base64.b64encode(PASSPHRASE.encode())) if text in lab.file.read_bytes()]
+    wait_for("the backup", lambda: "BackupAge" in json.loads(manager.es("site", "report")), 60)
+    (backup,) = disk.glob("*.backup")
+    assert inspect(lab, str(backup))
+    before = manager.get("/edgeswarm/v1/backup/schedule")
+    for more in (flags, ("--window", "any")):
+        apply(manager, create(lab, *more))
+        assert manager.get("/edgeswarm/v1/backup/schedule") == before
+    apply(manager, create(lab, "--backup", "none"))
+    assert manager.request("GET", "/edgeswarm/v1/backup/schedule")[0] == 404 and backup.exists()
 
 
 def test_another_site_refuses(lab):

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
 #include "services/client/backup/summary.h"
+#include "services/client/cli/args/backup_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/passphrase.h"
 #include "services/client/cli/commands/all.h"
@@ -62,19 +63,6 @@ Result<int> await_backup(const Console& console, EngineClient& engine) {
     ES_TRY(const auto backup, read_as<schema::BackupOverview>(engine.get(kBackupSchedulePath)));
     if (!backup.is_requested) return show_backups(console, backup);
   }
-}
-
-void declare_backup_spec(Syntax& syntax, BackupSpec& spec) {
-  syntax.text(spec.directory, "dir", "DIR", "The directory on that node, such as on a USB disk");
-  syntax.value("keep", "N", "How many backups to keep (default 7)",
-               [&spec](const std::string& text) {
-                 spec.keep = whole_number<uint32_t>(text).value_or(0);
-                 return Status();
-               });
-  syntax.text(spec.time_zone, "timezone", "ZONE", "Time zone, such as Europe/Berlin (default UTC)");
-  declare_backup_contents(syntax, spec.has_images, spec.has_volumes, spec.has_bind_volumes);
-  syntax.flag(spec.allows_system_disk, "allow-system-disk",
-              "Accept a directory on the disk from which the node runs");
 }
 
 constexpr const char* kDetachBackupHelp = "Do not wait for the backup";

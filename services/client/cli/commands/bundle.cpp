@@ -15,6 +15,7 @@
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/cli/args/alert_flags.h"
+#include "services/client/cli/args/backup_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
@@ -69,6 +70,7 @@ Status add_systems(const std::vector<std::string>& paths, std::vector<bundles::C
 struct SiteFlags {
   bundle::Recipient recipient;
   std::optional<std::vector<schema::AlertRequest>> alerts;
+  std::optional<schema::BundledSchedule> backup;
 
   void declare(Syntax& syntax, bundles::StackOptions& stacks) {
     syntax.value("site", "SITE.pub|NAME",
@@ -79,6 +81,12 @@ struct SiteFlags {
                    return {};
                  });
     declare_alerts_file(syntax, alerts);
+    declare_bundled_schedule(syntax, backup);
+  }
+
+  void add_parts(std::vector<bundles::Content>& contents) const {
+    if (alerts) contents.push_back(bundles::pack_alerts(*alerts));
+    if (backup) contents.push_back(bundles::pack_backup_schedule(*backup));
   }
 
   void warn_if_unsealed(const Console& console, const bundles::StackOptions& stacks) const {
@@ -192,10 +200,10 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
 Result<int> apply_over_ssh(const Call& call, const ApplyRequest& request) {
   const std::string& source = request.source;
   const std::string& config = request.config_path;
-  const std::string flags = std::string(request.reapplies ? " --again" : "") +
-                            (request.is_local ? " --local" : "") +
-                            (request.is_scheduled ? " --scheduled" : "") +
-                            (request.name.empty() ? "" : " --name " + request.name);
+  const std::string flags =
+      std::string(request.reapplies ? " --again" : "") + (request.is_local ? " --local" : "") +
+      (request.is_scheduled ? " --scheduled" : "") + (request.is_dry_run ? " --dry-run" : "") +
+      (request.name.empty() ? "" : " --name " + request.name);
   if (request.has_url()) {
     ES_TRY(const registry::Url url, registry::Url::parse(source));
     if (!url.user_info.empty())
@@ -281,7 +289,7 @@ Result<int> bundle_create(Call& call) {
   if (key_file.empty() && !os::exists(key_file = default_key_file()))
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
   if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty() &&
-      !site.alerts && !manifest.has_settings())
+      !site.alerts && !site.backup && !manifest.has_settings())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
   if (!base_file.empty() && archives.empty() && stacks.files.empty())
@@ -308,7 +316,7 @@ Result<int> bundle_create(Call& call) {
   ES_CHECK(bundles::set_least_version(manifest, contents));
   if (!base_file.empty()) ES_CHECK(bundles::make_deltas(base_file, manifest, contents));
   site.warn_if_unsealed(call.console, stacks);
-  if (site.alerts) contents.push_back(bundles::pack_alerts(*site.alerts));
+  site.add_parts(contents);
   ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
   ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
@@ -350,14 +358,23 @@ Result<int> bundle_apply(Call& call) {
   syntax.value("name", "NAME", "Accept only bundles of this name (default for a URL: \"default\")",
                [&name](const std::string& text) { return bundle::check_bundle_name(name = text); });
   syntax.flag(request.is_local, "local", "Give only this node the bundle's edgeswarm or system");
-  syntax.flag(request.is_scheduled, "scheduled",
-              "For the timer: check each bundle-url, only on a manager and inside bundle-window");
+  syntax.flag(
+      request.is_scheduled, "scheduled",
+      "For the timer: on a manager, check each channel within its window; without a daemon, "
+      "install a corrected edgeswarm");
+  syntax.flag(request.is_dry_run, "dry-run",
+              "Only fetch and verify the header at each URL, and list the servers that have one");
   declare_config(syntax, request.config_path);
   auto& sources = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (request.is_scheduled && (!sources.empty() || request.reapplies || request.is_local))
     return syntax.usage_error("--scheduled takes no bundle, --again or --local");
   if (!sources.empty()) request.source = sources[0];
+  if (request.is_dry_run && (request.is_scheduled || request.reapplies || request.is_local ||
+                             (!sources.empty() && !request.has_url())))
+    return syntax.usage_error(
+        "--dry-run takes no file, --again, --local or --scheduled; for a file, use `bundle "
+        "inspect`");
   if (is_ssh_endpoint(call.endpoint)) return apply_over_ssh(call, request);
   if (call.onboard == nullptr) return needs_ssh("bundle apply");
 

@@ -17,6 +17,7 @@
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/cli/args/alert_flags.h"
+#include "services/client/cli/args/backup_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -50,8 +51,11 @@ struct SiteRequest {
   std::string package;
   bundles::StackOptions stacks;
   std::optional<std::vector<schema::AlertRequest>> alerts;
+  std::optional<schema::BundledSchedule> backup;
   bundle::Manifest manifest;  // of the first bundle
   site::SitePlan plan;
+
+  bool has_bundle() const { return !stacks.files.empty() || backup; }
 };
 
 void declare_site_flags(Syntax& syntax, SiteRequest& to) {
@@ -68,6 +72,7 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
                });
   declare_stacks(syntax, to.stacks);
   declare_alerts_file(syntax, to.alerts);
+  declare_bundled_schedule(syntax, to.backup);
   syntax.texts(to.archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.text(to.package, "package", "PATH",
@@ -119,7 +124,7 @@ Status read_root_key(SiteRequest& request, const crypto::PrivateKey& signing_key
   ES_TRY(request.manifest.key_list, bundles::read_key_list_for(request.key_list_file, signing_key));
   if (request.manifest.key_list.root_key != root_key)
     return invalid("--root-key must name the key that has signed " + request.key_list_file);
-  if (request.stacks.files.empty())
+  if (!request.has_bundle())
     return invalid("without --stack, the cards have no bundle; give --key-list to `bundle create`");
   return {};
 }
@@ -164,6 +169,7 @@ Result<std::vector<bundles::Content>> pack_site(const Console& console,
   }
   ES_CHECK(bundles::check_images_of_stacks(console, contents));
   if (request.alerts) contents.push_back(bundles::pack_alerts(*request.alerts));
+  if (request.backup) contents.push_back(bundles::pack_backup_schedule(*request.backup));
   return contents;
 }
 
@@ -276,7 +282,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   plan.bundle_key = bundle::signer_of(key);
   ES_CHECK(read_root_key(request, key));
   const config::SiteSecret secret = config::SiteSecret::generate(console.now());
-  if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
+  if (request.has_bundle()) plan.bundle_file = request.name + ".bundle";
   ES_TRY(const auto settings, site::card_settings(plan, secret));
   ES_TRY(auto contents, pack_site(console, request));
   const bundle::Recipient recipient{request.name, secret.site_key.public_key};
@@ -327,8 +333,11 @@ Result<int> site_create(Call& call) {
   }
   if (request.stacks.files.empty() && !request.archives.empty())
     return syntax.usage_error("--images needs a stack; use --stack NAME=FILE");
-  if (request.stacks.files.empty() && request.alerts)
+  if (!request.has_bundle() && request.alerts)
     return syntax.usage_error("--alerts needs a stack; use --stack NAME=FILE");
+  if (request.backup &&
+      std::ranges::count(plan.boards, request.backup->node, &site::PlannedBoard::name) == 0)
+    return syntax.usage_error("--backup must name one of the boards with its --node");
   if (plan.manager_count == 0) plan.manager_count = plan.boards.size() < 3 ? 1 : 3;
   ES_CHECK(create_site(call.console, request));
   return kExitSuccess;

@@ -25,7 +25,8 @@ void set_backup_schedule(const CallPtr& call) {
   ES_REPLY_TRY(auto request, call, call->body_as<schema::BackupScheduleRequest>());
   const std::optional<std::string> passphrase = from_base64(request.passphrase);
   if (!passphrase) return call->fail(invalid("Passphrase: must be in base 64"));
-  submit_for_status(call, orchestrator::SetBackupSchedule{request.spec, *passphrase});
+  submit_for_status(
+      call, orchestrator::SetBackupSchedule{request.spec, *passphrase, request.is_if_changed});
 }
 
 void remove_backup_schedule(const CallPtr& call) {

@@ -1,0 +1,49 @@
+#include "services/onboard/commands/disk_mounts.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "core/base/text.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+
+namespace es::client::cli {
+
+namespace {
+
+constexpr const char* kMountTable = "/etc/fstab";
+
+bool has_source(std::string_view table, const std::string& source) {
+  return std::ranges::any_of(split_nonempty(table, '\n'), [&](std::string_view line) {
+    line = trimmed(line);
+    return line.substr(0, line.find_first_of(" \t")) == source;
+  });
+}
+
+}  // namespace
+
+Status add_disk_mounts(const std::vector<std::string>& labels) {
+  if (labels.empty()) return {};
+  // On the card image, the table is a link to a file that may not exist yet.
+  const std::string target = os::link_target(AT_FDCWD, kMountTable);
+  const std::string path = target.starts_with('/') ? target : kMountTable;
+  ES_TRY(std::string table, os::exists(path) ? os::read_file(path, 1 << 20) : std::string());
+  std::string added;
+  for (const std::string& label : labels) {
+    if (has_source(table, "LABEL=" + label)) continue;
+    if (!table.empty() && !table.ends_with('\n')) table += '\n';
+    table += "LABEL=" + label + " /media/" + label + " auto nofail,x-mount.mkdir 0 0\n";
+    added += " /media/" + label;
+  }
+  if (added.empty()) return {};
+  ES_CHECK(os::write_file_atomically(path, table, 0644));
+  // systemd has read the table before this line came. The disk may not be there yet.
+  const std::string command = "systemctl daemon-reload && systemctl start --no-block" + added;
+  if (std::system(command.c_str()) != 0)  // NOLINT(cert-env33-c): the settings restrict a label
+    return Error{Errc::kIo, "`" + command + "` has failed; the next boot mounts the disk"};
+  return {};
+}
+
+}  // namespace es::client::cli
