@@ -497,6 +497,8 @@ Status ClusterScenario::expect_channel(Line& line) {
   ES_CHECK(expect_name(line, "outcome", std::string(to_string(row.outcome))));
   ES_CHECK(expect_name(line, "interruptions", std::to_string(row.interruption_count)));
   ES_CHECK(expect_name(line, "problems", std::to_string(row.problems.size())));
+  ES_CHECK(expect_name(line, "rollbacks", std::to_string(row.check.rollback_count)));
+  ES_CHECK(expect_name(line, "urls", list_text(row.settings.urls)));
   ES_CHECK(expect_sentence(line, "cause", row.cause));
   return line.finish();
 }
@@ -513,7 +515,9 @@ Status ClusterScenario::expect_upgrade(Line& line) {
 
 Status ClusterScenario::expect_sound(Line& line) {
   ES_CHECK(line.finish());
-  const std::string violation = world_.violation();
+  const bool has_broken_promise = updaters_ && !updaters_->world().violation.empty();
+  const std::string violation =
+      has_broken_promise ? updaters_->world().violation : world_.violation();
   return violation.empty() ? Status()
                            : invalid("expected all invariants to hold, saw: " + violation);
 }

@@ -77,6 +77,10 @@ Status ClusterScenario::run(Line& line) {
       Handler{"copy", &ClusterScenario::copy},
       Handler{"force-new-cluster", &ClusterScenario::force_new_cluster},
       Handler{"channel", &ClusterScenario::channel},
+      Handler{"publish", &ClusterScenario::publish},
+      Handler{"server", &ClusterScenario::server},
+      Handler{"update-now", &ClusterScenario::update_now},
+      Handler{"uplink", &ClusterScenario::uplink},
       Handler{"upgrade", &ClusterScenario::upgrade},
       Handler{"announce-reboot", &ClusterScenario::announce_reboot},
       Handler{"node-reboot", &ClusterScenario::node_reboot},
@@ -130,8 +134,11 @@ Status ClusterScenario::submit_command(Line& line, const std::function<Result<Co
 Status ClusterScenario::managers(Line& line) {
   ES_TRY(const std::string text, line.word("how many"));
   ES_TRY(const uint64_t count, parse_number(text));
+  ES_TRY(const auto tasks, line.option("tasks"));
+  ES_TRY(const bool run_tasks, parse_switch(tasks.value_or("no"), "yes", "no"));
   ES_CHECK(line.finish());
-  return world_.set_managers(count);
+  return world_.set_managers(count,
+                             run_tasks ? Resources{4'000'000'000, 1 << 30, 0, {}} : Resources());
 }
 
 Status ClusterScenario::node(Line& line) {

@@ -2,13 +2,14 @@
 // ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
 // cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
 // messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images,
-// cluster_site.cpp upgrades and backups, cluster_stacks.cpp releases, cluster_faults.cpp the faults, and cluster_expect.cpp the
-// checks.
+// cluster_site.cpp upgrades and backups, cluster_channel.cpp published bundles, cluster_stacks.cpp releases,
+// cluster_faults.cpp the faults, and cluster_expect.cpp the checks.
 
 #include "tests/scenario/cluster_world.h"
 #include "tests/scenario/line.h"
 #include "tests/scenario/runner.h"
 #include "tests/sim/backup.h"
+#include "tests/sim/scripted_updater.h"
 
 namespace es::scenario {
 
@@ -73,6 +74,11 @@ class ClusterScenario {
   Status upgrade(Line& line);
   Status channel(Line& line);
   static BundleId bundle_numbered(uint64_t sequence);
+  Status publish(Line& line);
+  Status server(Line& line);
+  Status update_now(Line& line);
+  Status uplink(Line& line);
+  Result<sim::UpdaterWorld*> updater_world();
   Status node_reboot(Line& line);
   Status announce_reboot(Line& line);
   Status backup(Line& line);
@@ -122,7 +128,8 @@ class ClusterScenario {
   std::map<std::string, std::string> tokens_;   // saved join secrets, by name
   std::map<std::string, StackRelease> files_;   // what `compose` has written, by stack
   uint64_t request_count_ = 0;
-  std::optional<sim::Backup> backup_;  // the last one
+  std::optional<sim::Backup> backup_;      // the last one
+  std::optional<sim::Updaters> updaters_;  // from the first `publish` on
 };
 
 // Runs a file of the cluster grammar (docs/scenarios.md) in a new world.

@@ -256,6 +256,8 @@ Status take_outcome(Line& line, sim::Behaviour& behaviour) {
   ES_CHECK(take(line, "exits", behaviour.exits_with, as_count));
   ES_TRY(const auto writes, line.option("writes"));
   ES_TRY(behaviour.writes, parse_switch(writes.value_or("yes"), "yes", "no"));
+  ES_TRY(const auto cuts, line.option("cuts_uplink"));
+  ES_TRY(behaviour.cuts_uplink, parse_switch(cuts.value_or("no"), "yes", "no"));
   ES_TRY(const auto healthy, line.option("healthy"));
   std::vector<std::string> delays = line.options("after");
   if (delays.size() > (healthy && behaviour.exits_with ? 2u : 1u))

@@ -28,10 +28,11 @@ sim::ClusterOptions options() {
 
 ClusterWorld::ClusterWorld() : cluster_(options()) {}
 
-Status ClusterWorld::set_managers(uint64_t count) {
+Status ClusterWorld::set_managers(uint64_t count, const Resources& resources) {
   if (managers_started_) return invalid("'managers' must be the first command");
   if (count != 1 && count != 3 && count != 5) return invalid("there can be 1, 3 or 5 managers");
   manager_count_ = count;
+  manager_resources_ = resources;
   return {};
 }
 
@@ -39,8 +40,9 @@ Status ClusterWorld::start_managers() {
   if (managers_started_) return {};
   managers_started_ = true;
   for (uint64_t i = 1; i <= manager_count_; ++i) {
-    // A manager offers no resources, so it runs no tasks and does not count as a node.
+    // A manager that offers no resources runs no tasks, and does not count as a node.
     NodeDescription description;
+    description.resources = manager_resources_;
     description.platform = {"arm64", "linux", ""};
     cluster_.add("manager/" + std::to_string(i), description, NodeRole::kManager);
   }

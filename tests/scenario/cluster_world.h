@@ -19,7 +19,7 @@ class ClusterWorld {
   ClusterWorld();
 
   // Call it before anything else. Errors: kInvalid if the managers exist already.
-  Status set_managers(uint64_t count);
+  Status set_managers(uint64_t count, const Resources& resources);
 
   // Adds a board that joins with `secret`. Waits until it is ready, unless `comes_up` is false. If
   // a removed node had the name, its board joins again with a new card. Errors: kInvalid if the
@@ -133,6 +133,7 @@ class ClusterWorld {
   // Destroyed before results_, because its destructor completes pending commands
   sim::Cluster cluster_;
   uint64_t manager_count_ = 1;
+  Resources manager_resources_;
   bool managers_started_ = false;
   std::vector<sim::Board*> stopped_leaders_;
   std::optional<state::Tables> last_tables_;  // from when a board was last powered off

@@ -8,7 +8,7 @@ if(CMAKE_BUILD_TYPE STREQUAL Debug AND ES_LAYER)
   target_link_options(layer_simulator INTERFACE LINKER:--whole-archive,$<TARGET_FILE:layer_simulator>,--no-whole-archive)
 else()
   add_library(es_simulated_core INTERFACE)
-  target_link_libraries(es_simulated_core INTERFACE es_core_distribution es_driver es_membership)
+  target_link_libraries(es_simulated_core INTERFACE es_core_distribution es_driver es_membership es_updater)
 endif()
 
 # Scenarios and unit tests use both simulators, too.

@@ -140,6 +140,7 @@ class Board : private ports::Transport,
   void set_reboot_conduct(RebootConduct conduct) { reboot_conduct_ = conduct; }
   // The board's clock differs from the true time of day by `error`.
   void set_wall_error(Duration error) { wall_error_ = error; }
+  Duration wall_error() const { return wall_error_; }
   // Installs another version of edgeswarm. It runs from the next start on.
   void install(uint32_t feature_level) { feature_level_ = feature_level; }
   // Changes what the node says about its last upgrade, now and after each start.

@@ -93,6 +93,16 @@ std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t 
   return list;
 }
 
+std::vector<Fault> draw_transient_faults(Prng& prng, size_t boards, Duration span, size_t count) {
+  std::vector<Fault> list = draw_faults(prng, std::max<size_t>(boards, 2), span, count, false);
+  std::erase_if(list, [boards](const Fault& fault) {
+    const bool needs_other =
+        fault.kind == FaultKind::kCutOneWay || fault.kind == FaultKind::kCutPair;
+    return loses_data(fault.kind) || fault.board >= boards || (needs_other && boards == 1);
+  });
+  return list;
+}
+
 void FaultInjector::begin() {
   Schedule& schedule = cluster_.world().schedule;
   for (const Fault& fault : list_) {

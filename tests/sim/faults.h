@@ -58,6 +58,9 @@ std::string to_string(const Fault& fault, Cluster& cluster);
 std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t count,
                                bool may_wipe);
 
+// The same, but no fault loses data, and one board is enough. So there may be fewer than `count`.
+std::vector<Fault> draw_transient_faults(Prng& prng, size_t boards, Duration span, size_t count);
+
 class FaultInjector {
  public:
   // Must outlive all actions in the cluster's schedule. The cluster must outlive this object.

@@ -1,7 +1,7 @@
 // simulate: runs simulated clusters, one seed after the other.
 //
 //     simulate [--seeds N] [--from S] [--seed S] [--twice K] [--jobs J] [--trace [LINES]] [--hash]
-//              [--no-shrink] [--stacks|--placement]
+//              [--no-shrink] [--stacks|--placement|--channels]
 //     simulate --raft [--seeds N] [--from S] [--seed S]
 //     simulate --speed
 //     simulate --nodes N
@@ -11,7 +11,8 @@
 // trace; --trace always prints the end of the trace. --hash prints each seed's trace hash. --raft
 // runs Raft alone (tests/sim/raft_run.h), with more faults and many more seeds a second.
 // With --stacks, each seed has the releases of a drawn stack, and no other clients. With
-// --placement, it has unequal boards, and a stack that hardly fits.
+// --placement, it has unequal boards, and a stack that hardly fits. With --channels, a small site gets
+// the bundles of a publisher.
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -77,6 +78,10 @@ bool parse(int argc, char** argv, Arguments& out) {
     }
     if (option == "--stacks" || option == "--placement") {
       out.load = option == "--stacks" ? es::sim::Load::kStack : es::sim::Load::kPlacement;
+      continue;
+    }
+    if (option == "--channels") {
+      out.load = es::sim::Load::kChannel;
       continue;
     }
     if (option == "--hash" || option == "--no-shrink") {

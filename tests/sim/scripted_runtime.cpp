@@ -378,6 +378,12 @@ bool ScriptedRuntime::runs(TaskId task) const {
   return found != containers_.end() && is_running(found->second.last);
 }
 
+bool ScriptedRuntime::cuts_uplink() const {
+  return std::ranges::any_of(containers_, [](const auto& one) {
+    return one.second.behaviour.cuts_uplink && is_running(one.second.last);
+  });
+}
+
 void ScriptedRuntime::update_network(const std::vector<wire::NetworkState>& put,
                                      const std::vector<wire::NetworkStateId>& removed,
                                      wire::NetworkStateScope) {

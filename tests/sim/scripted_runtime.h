@@ -31,6 +31,7 @@ struct Behaviour {
   std::string rejects;
   bool is_unreachable = false;  // the reason is an outage of its registry
   bool writes = true;           // It changes a file in each volume that it can write to.
+  bool cuts_uplink = false;     // While it runs, its board reaches no server, as with a wrong VPN.
   // Only each n-th task of the image follows this script
   uint64_t every = 1;
 };
@@ -148,6 +149,7 @@ class ScriptedRuntime final : public ports::Runtime {
   // The tasks whose containers run.
   std::set<TaskId> running() const;
   bool runs(TaskId task) const;
+  bool cuts_uplink() const;
   uint64_t started_total() const { return started_total_; }
 
  private:

@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "tests/sim/backup.h"
+#include "tests/sim/channel_workload.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/convergence.h"
 #include "tests/sim/faults.h"
@@ -20,6 +21,8 @@ namespace {
 
 // Faults begin within this time. Longer than kMaxLivenessLag, so that nodes go down and return.
 constexpr Duration kFaultPhaseDuration = seconds(35);
+// With a channel, this is a day and a half of the timer, and enough for a release to go back twice.
+constexpr Duration kChannelFaultPhaseDuration = minutes(25);
 // After the faults. Must exceed the longest wait in the product that a run can meet, such as
 // orchestrator::kOldTaskTimeout.
 constexpr Duration kConvergenceTimeout = minutes(3);
@@ -46,7 +49,7 @@ class Simulation {
   explicit Simulation(const SimulationPlan& plan)
       : plan_(plan),
         prng_(plan.seed ^ 0x5707),
-        cluster_(options_of(plan.seed)),
+        cluster_(options_of(plan)),
         workload_(cluster_, plan.seed ^ 0x10ad, workload_options_of(plan.seed)),
         load_time_(plan.load_time.value_or(kFaultPhaseDuration)) {
     if (plan.trace_lines > 0) {
@@ -57,11 +60,12 @@ class Simulation {
   SimulationResult run();
 
  private:
-  static ClusterOptions options_of(uint64_t seed);
+  static ClusterOptions options_of(const SimulationPlan& plan);
   static WorkloadOptions workload_options_of(uint64_t seed);
   void form_cluster();
   std::vector<Fault> select_faults();
   void run_faults();
+  SimulationResult run_channel();
   void stop_background_faults();
   void power_cycle_one();
   void start_upgrade();
@@ -83,6 +87,7 @@ class Simulation {
   ImageWorkload images_{cluster_, plan_.seed ^ 0x1a6e};
   ReleaseWorkload releases_{cluster_, plan_.seed ^ 0x4e1e};
   PlacementWorkload placement_{cluster_, plan_.seed ^ 0x91ac};
+  std::unique_ptr<ChannelWorkload> channel_;
   Duration load_time_;
   Prng operator_prng_{plan_.seed ^ 0x0be7};  // draws the upgrades, backups and disasters
   std::optional<Backup> backup_;
@@ -90,7 +95,8 @@ class Simulation {
   std::vector<std::string> drawn_;         // descriptions of all faults
 };
 
-ClusterOptions Simulation::options_of(uint64_t seed) {
+ClusterOptions Simulation::options_of(const SimulationPlan& plan) {
+  const uint64_t seed = plan.seed;
   Prng prng(seed);
   ClusterOptions options;
   options.seed = seed;
@@ -106,7 +112,8 @@ ClusterOptions Simulation::options_of(uint64_t seed) {
   }
   if (prng.chance(1, 4)) options.max_store_queue = 1 + prng.below(6);
   if (is_quiet(seed)) options.network = {};
-  if (seed % 4 == 3) options.labels[kFloatingAddressLabel] = "10.77.200.1/16";
+  if (seed % 4 == 3 && plan.load != Load::kChannel)
+    options.labels[kFloatingAddressLabel] = "10.77.200.1/16";
   options.sync_time = microseconds(static_cast<int64_t>(200 + prng.below(8'000)));
   return options;
 }
@@ -126,10 +133,17 @@ WorkloadOptions Simulation::workload_options_of(uint64_t seed) {
 }
 
 void Simulation::form_cluster() {
-  const size_t managers = plan_.load == Load::kMixed && prng_.chance(1, 3) ? 5 : 3;
-  const size_t workers = plan_.load == Load::kMixed   ? 2 + prng_.below(4)
-                         : plan_.load == Load::kStack ? 1
-                                                      : prng_.below(3);
+  size_t managers = 3;
+  size_t workers = 1;
+  if (plan_.load == Load::kMixed) {
+    if (prng_.chance(1, 3)) managers = 5;
+    workers = 2 + prng_.below(4);
+  } else if (plan_.load == Load::kPlacement) {
+    workers = prng_.below(3);
+  } else if (plan_.load == Load::kChannel) {
+    if (prng_.chance(3, 4)) managers = 1;
+    workers = prng_.chance(1, 6) ? 1 : 0;
+  }
   NodeDescription description;
   description.platform = {"arm64", "linux", "v8"};
   description.resources.cpu_nano = 4'000'000'000;
@@ -150,8 +164,11 @@ std::vector<Fault> Simulation::select_faults() {
   Prng prng(plan_.seed ^ 0xfa17);
   const uint64_t count =
       is_quiet(plan_.seed) || plan_.load != Load::kMixed ? 3 + prng.below(6) : 6 + prng.below(16);
-  const std::vector<Fault> all = draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
-                                             !workload_options_of(plan_.seed).changes_roles);
+  const std::vector<Fault> all =
+      plan_.load == Load::kChannel
+          ? draw_transient_faults(prng, cluster_.size(), kChannelFaultPhaseDuration, 4 * count)
+          : draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
+                        !workload_options_of(plan_.seed).changes_roles);
   std::vector<Fault> kept;
   for (size_t i = 0; i < all.size(); ++i) {
     drawn_.push_back(to_string(all[i], cluster_));
@@ -185,6 +202,22 @@ void Simulation::run_faults() {
   }
   workload_.stop();
   faults_->end();
+}
+
+SimulationResult Simulation::run_channel() {
+  cluster_.world().script.by_image.clear();  // The other drawn stack has images of the same names.
+  channel_ = std::make_unique<ChannelWorkload>(cluster_, plan_.seed ^ 0xc4a2);
+  faults_ = std::make_unique<FaultInjector>(cluster_, select_faults());
+  faults_->begin();
+  load_time_ = plan_.load_time.value_or(kChannelFaultPhaseDuration);
+  for (Duration time; time < load_time_ && cluster_.violation().empty(); time = time + seconds(1)) {
+    cluster_.run(seconds(1));
+    cluster_.readmit();
+    channel_->step();
+  }
+  faults_->end();
+  stop_background_faults();
+  return result(channel_->finish());
 }
 
 // The cluster may refuse the command, for example while too few managers are ready.
@@ -388,6 +421,7 @@ SimulationResult Simulation::run() {
   cluster_.world().script.by_image["once"] = once;
   form_cluster();
   cluster_.run(seconds(8));
+  if (plan_.load == Load::kChannel) return run_channel();
   if (runs_releases(plan_)) releases_.start();
   if (plan_.load == Load::kPlacement) placement_.start();
   run_faults();

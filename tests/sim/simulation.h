@@ -16,6 +16,7 @@ enum class Load : uint8_t {
   kMixed,      // Clients change everything.
   kStack,      // A small cluster has only the releases of a drawn stack.
   kPlacement,  // Unequal boards have only a stack that hardly fits.
+  kChannel,    // A small site gets everything in bundles, by its timers.
 };
 
 // Selects the parts of a seed's run to execute.

@@ -62,13 +62,46 @@ void ScriptedUpgrades::send_order(Board& source) {
   }
 }
 
+Status ScriptedUpgrades::check_uses_channel(const Board& board, const Program& program) {
+  if (!servers_) return {};
+  Card& card = cards_[board.index()];
+  const auto lost = updater::find_lost_server([&](bool is_new) {
+    return (is_new ? program : card.current).can_use_channel ? servers_(board)
+                                                             : updater::UsableServers();
+  });
+  if (lost) return invalid("the new program gets no header from " + *lost);
+  card.was_blind = card.was_blind || (!program.can_use_channel && servers_(board).empty());
+  return {};
+}
+
+Status ScriptedUpgrades::install_here(Board& board, const Program& program) {
+  Card& card = cards_[board.index()];
+  if (card.trial) return unavailable("another program is on trial");
+  ES_CHECK(check_uses_channel(board, program));
+  if (program.conduct != Program::Conduct::kWorks) {
+    card.rejected.insert(program.number);
+    return invalid("the new program has crashed");
+  }
+  card.previous = std::exchange(card.current, program);
+  board.start();
+  return {};
+}
+
 void ScriptedUpgrades::accept(Board& board, const UpgradeOrder& order) {
   Card& card = cards_[board.index()];
   UpgradeReport report = board.description().upgrade;
   if (card.trial || report.order == order.id) return;
   const bool runs_bundle = card.current.bundle == order.bundle;
   if (order.is_rollback && runs_bundle && card.previous) card.trial = Trial{*card.previous};
-  if (!order.is_rollback && !runs_bundle) card.trial = Trial{bundles_.at(order.bundle)};
+  if (!order.is_rollback && !runs_bundle) {
+    const Program& program = bundles_.at(order.bundle);
+    const bool is_newer = program.number == 0 || program.number > card.current.number;
+    const Status usable = is_newer ? check_uses_channel(board, program) : Status();
+    if (!usable.ok())
+      return board.report_upgrade(
+          {order.id, UpgradeState::kFailed, usable.error().message, order.bundle});
+    if (is_newer) card.trial = Trial{program};
+  }
   board.report_upgrade({order.id, card.trial ? UpgradeState::kRunning : UpgradeState::kCompleted,
                         "", order.is_rollback ? report.bundle : order.bundle});
   if (card.trial) enter(board, Phase::kAnnounced, kTrialAnnouncementDelay);
@@ -115,6 +148,8 @@ void ScriptedUpgrades::advance_trial(Board& board, Card& card) {
 void ScriptedUpgrades::end_trial(Board& board, const std::string& error, UpgradeFault fault) {
   Card& card = cards_[board.index()];
   if (error.empty()) card.previous = std::exchange(card.current, card.trial->program);
+  if (!error.empty() && fault == UpgradeFault::kBroken)
+    card.rejected.insert(card.trial->program.number);
   card.trial.reset();
   board.install(card.current.feature_level);
   UpgradeReport report = board.description().upgrade;

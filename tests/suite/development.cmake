@@ -43,12 +43,13 @@ es_test(scenario.cluster.slow FIRST ${simulation} ${programs}/scenario cluster $
 es_test(sim.random.cluster ${simulation} ${dev} sim --random --seeds 100 --jobs 1)
 es_test(sim.random.stacks ${simulation} ${dev} sim --random --stacks --seeds 100 --jobs 1)
 es_test(sim.random.placement ${simulation} ${dev} sim --random --placement --seeds 40 --jobs 1)
+es_test(sim.random.channels ${simulation} ${dev} sim --random --channels --seeds 100 --jobs 1)
 es_test(sim.random.raft ${simulation} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulation} ${programs}/simulate --nodes 300)
 es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
 
 foreach(file outages.postgresql outages.whole_site outages.failover outages.router operate.alerts board.system_update_cuts
-    storage.dying_owner storage.rotten_owner storage.dying_mirror storage.sound_cards lifecycle.backup_series)
+    board.lost_channel storage.dying_owner storage.rotten_owner storage.dying_mirror storage.sound_cards lifecycle.backup_series)
   set(options_of_${file} FIRST TIMEOUT 1800)
 endforeach()
 list(APPEND options_of_outages.postgresql ENVIRONMENT ES_OUTAGE_EVENTS=4) # each kind once; the release tier has the long series
