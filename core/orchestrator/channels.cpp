@@ -151,7 +151,8 @@ void note_answer(const UpdateChannel& command, Channel& channel, state::Draft& d
   if (check.phase == CheckPhase::kNone || check.phase != command.phase) return;
   if (check.phase != CheckPhase::kRolledBack) {
     check.is_unanswered = !has_header;
-    if (has_header && check.phase == CheckPhase::kDeployed) pass_channel_check(draft, channel.name);
+    if (has_header && check.phase == CheckPhase::kDeployed)
+      pass_channel_check(draft, channel.name, command.node);
     return;
   }
   check.phase = CheckPhase::kNone;

@@ -49,6 +49,7 @@ class Installation {
   Result<bool> is_new_for_node() const;
   Result<bool> is_new_for_cluster() const;
   Result<bool> has_new_settings() const;
+  Status check_last_release_is_proven() const;
   bool is_claim_overdue();
   bool awaits_roll_out() const;
   std::optional<AttemptEnd> interruption() const;
@@ -86,7 +87,7 @@ class Installation {
   Next read_stacks();
   Next fetch_images();
   Next load_images();
-  Next deploy() { return stage_if(attempt_.is_new_for_cluster, Stage::kDeploy); }
+  Next deploy();
   Next await_stacks() { return stage_if(attempt_.awaits_stacks, Stage::kAwaitStacks); }
   Next install_system() { return stage_if(*attempt_.versions.needs_system, Stage::kInstallSystem); }
   Next record_on_node() {
@@ -170,6 +171,17 @@ Result<bool> Installation::has_new_settings() const {
   for (const BundleId& known : {row_.last, row_.configured})
     ES_CHECK(check_sequence(facts_.name, id_, known, source_.title, "the cluster"));
   return true;
+}
+
+// Even a stick waits for the check of the last release, which takes at most ten minutes. If the stick's
+// release failed, it would otherwise go back to services that have cut the site off.
+Status Installation::check_last_release_is_proven() const {
+  if (!attempt_.is_new_for_cluster || !now_.takes_turns() ||
+      !now_.has_source(SourceKind::kServer) || row_.check.phase != CheckPhase::kDeployed)
+    return {};
+  return unavailable(
+      "the last release waits up to ten minutes for a header from its server; the timer tries "
+      "again");
 }
 
 bool Installation::is_claim_overdue() {
@@ -414,8 +426,14 @@ Installation::Next Installation::fetch_images() {
 }
 
 Installation::Next Installation::load_images() {
+  ES_CHECK(check_last_release_is_proven());
   return stage_if(attempt_.is_new_for_cluster || (bundle_.has_images && attempt_.is_new_for_node),
                   Stage::kLoadImages);
+}
+
+Installation::Next Installation::deploy() {
+  ES_CHECK(check_last_release_is_proven());
+  return stage_if(attempt_.is_new_for_cluster, Stage::kDeploy);
 }
 
 // A bundle with stacks gets its outcome from their releases. A file must bring its images also to a

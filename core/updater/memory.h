@@ -102,6 +102,7 @@ struct Run {
   std::map<std::string, Status> answers = {};  // by Source::id
   std::optional<CheckPhase> check_phase = {};  // before the requests of the check
   uint32_t check_count = 0;                    // of the rounds of those requests
+  bool has_first_header = false;               // from the last of those rounds
   std::optional<Attempt> attempt = {};
   std::set<std::string> abandoned = {};  // the sources of earlier attempts
   std::deque<Decision> closing = {};     // what is left to do; the last one is Done

@@ -16,7 +16,8 @@ namespace {
 
 // These take at least half an hour, which is longer than any restart, and than the trial of a system.
 constexpr uint64_t kRunsBeforeRepair = 3;
-// A VPN may take its routes only when it has connected, so an earlier header would prove nothing.
+// A release needs two headers, this far apart. One alone may come while a VPN restarts, or before it has
+// connected and taken its routes.
 constexpr Duration kCheckDelay = seconds(15);
 // A single lost request must not take a release back.
 constexpr uint32_t kMaxCheckRounds = 3;
@@ -132,10 +133,7 @@ Planner::Next Planner::check_channel() {
     });
     return Pause{duration};
   };
-  if (!run_.check_phase) {
-    run_.check_phase = check.phase;
-    if (check.phase == CheckPhase::kDeployed && !check.is_unanswered) return pause(kCheckDelay);
-  }
+  if (!run_.check_phase) run_.check_phase = check.phase;
   const auto has_sent_header = [this](const Source& one) {
     return one.kind == SourceKind::kServer && now_.has_answered(one) && one.unverified;
   };
@@ -144,6 +142,9 @@ Planner::Next Planner::check_channel() {
     if (!has_header && source.kind == SourceKind::kServer && !run_.answers.contains(source.id))
       return Ask{source.id};
   }
+  const bool had_header = std::exchange(run_.has_first_header, has_header);
+  if (has_header && !had_header && *run_.check_phase == CheckPhase::kDeployed)
+    return pause(kCheckDelay);
   const bool is_news = has_header
                            ? *run_.check_phase != CheckPhase::kDeploying || check.is_unanswered
                            : !check.is_unanswered;
@@ -159,11 +160,13 @@ Planner::Next Planner::check_channel() {
 Planner::Next Planner::end_check() {
   run_.check_phase.reset();
   run_.check_count = 0;
+  run_.has_first_header = false;
   if (!run_.last.ok()) return end(Kind::kError, run_.last.error);
   if (!run_.attempt) return enter(Phase::kSurveying);
   const BundleId& id = run_.attempt->source.bundle->id;
   add_closing_step(now_, Discard{});
-  if (row_.last != id || row_.outcome != BundleOutcome::kDeploying || !row_.check.is_unanswered)
+  if (row_.last != id || row_.outcome != BundleOutcome::kDeploying ||
+      row_.check.phase == CheckPhase::kNone)
     return end(Kind::kApplied, "Applied bundle " + now_.title_of(id) + ".");
   return end(Kind::kNewFault,
              "no header has come from the server since the release of sequence " +

@@ -35,6 +35,13 @@ std::vector<ReleaseRef> unchecked_releases(const state::Draft& draft, const std:
   return found;
 }
 
+bool has_starting_task(const state::Draft& draft, const StackRelease& release, NodeId node) {
+  return std::ranges::any_of(draft.tasks_of_node(node), [&](const state::Ref<Task>& task) {
+    return release.trial.is_network_service(task->service_name) &&
+           task->desired_state <= TaskState::kRunning && task->status.state < TaskState::kRunning;
+  });
+}
+
 }  // namespace
 
 bool can_affect_board_network(const ServiceSpec& spec) {
@@ -80,9 +87,10 @@ CheckPhase check_phase_of(const state::Draft& draft, const std::string& series) 
   return phase;
 }
 
-void pass_channel_check(state::Draft& draft, const std::string& series) {
+void pass_channel_check(state::Draft& draft, const std::string& series, NodeId manager) {
   for (const ReleaseRef& stored : unchecked_releases(draft, series)) {
-    if (stored->phase != ReleasePhase::kSucceeded) continue;
+    if (stored->phase != ReleasePhase::kSucceeded || has_starting_task(draft, *stored, manager))
+      continue;
     StackRelease release = *stored;
     release.trial.network_services.clear();
     // A first release has no other reason to go back.

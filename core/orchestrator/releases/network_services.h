@@ -19,8 +19,9 @@ std::vector<std::string> network_services_of(const state::Draft& draft,
 // Returns the phase that the releases of the series are in; never kRolledBack.
 CheckPhase check_phase_of(const state::Draft& draft, const std::string& series);
 
-// Ends the check for each release of the series that has succeeded.
-void pass_channel_check(state::Draft& draft, const std::string& series);
+// Ends the check for each release of the series that has succeeded, because `manager` has got a header.
+// That proves nothing while a task of a network service is still to start there.
+void pass_channel_check(state::Draft& draft, const std::string& series, NodeId manager);
 
 // Leaves only the network services in the way back of a release that is on trial. The missing header
 // says nothing against the others, and an old version may not work after a migration.
