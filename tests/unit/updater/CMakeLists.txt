@@ -1,0 +1,1 @@
+es_unit_test(updater LIBS es_updater)
