@@ -176,7 +176,9 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
   const Labels& labels = task.spec->container.labels;
   const bool starts_again = has_spec_run(tables, task);
   const state::Ref<Service> own = tables.service(task.service_id);
-  const bool is_in_release = own && own->rollout && !own->job_status;
+  // A service that stays at the version of a failed release has nobody waiting for its start.
+  const bool is_in_release =
+      own && own->rollout && own->rollout->stage != RolloutStage::kKept && !own->job_status;
   const std::string owner(network_owner_of(labels));
   const auto [known, is_new] = reasons_.try_emplace(
       {label_value(labels, kDependsOnLabel), owner, starts_again, is_in_release});
