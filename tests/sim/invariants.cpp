@@ -406,6 +406,10 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     const NodeState reported = leader->node()->liveness(board->id());
     const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
     if (reported == actual) continue;
+    // A node whose session check was lost is late until the next one, but must not count as down.
+    if (board->is_up() && reported == NodeState::kDisconnected &&
+        now - world.network.broke_at() < node::kSessionLateTimeout)
+      continue;
     // It is more patient with a board whose link was slow (core/gossip/round_trip.cpp).
     const auto& members = leader->node()->gossip().members();
     if (const auto member = members.find(board->id());

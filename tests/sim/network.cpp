@@ -102,6 +102,7 @@ Status Network::send(Board from, Board to, Channel channel, size_t size_bytes,
     if (!connection(from, to, channel).open) return {};
   }
   if (prng_.below(1'000) < options_.connection_break_per_mille) {
+    broke_at_ = schedule_.now();
     break_connection(from, to, channel);
     return {};
   }

@@ -92,6 +92,8 @@ class Network {
   bool is_healthy() const;
   // When a wire last got better or worse.
   Instant changed_at() const { return changed_at_; }
+  // When a connection last broke by chance, and lost a message.
+  Instant broke_at() const { return broke_at_; }
 
  private:
   struct Message {
@@ -174,6 +176,7 @@ class Network {
   Broken broken_;
   Stalled stalled_;
   Instant changed_at_;
+  Instant broke_at_ = Instant{0} - hours(1);
 };
 
 }  // namespace es::sim
