@@ -38,6 +38,8 @@ void ConnectionReaper::reap() {
   // A removed task has no route, so its packets may never reach the rule that resets them. Without
   // an entry, they go to another backend or to this node, which know no such connection.
   ConntrackFilter deleted;
+  // A device that a task has greeted from its published port would never reach the next task.
+  deleted.clients = due.removed;
   deleted.tasks = std::move(due.removed);
   deleted.unreplied = due.lost;  // these clients can still connect to another backend
   deleted.unreplied.merge(due.unreplied);
