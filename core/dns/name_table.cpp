@@ -113,6 +113,7 @@ void NameTable::add(const wire::Endpoint& endpoint) {
     else
       owners_.insert(position, {one.address, added});
   }
+  ipv6_task_count_ += std::ranges::any_of(added->addresses, &NetworkAddress::ipv6_prefix) ? 1 : 0;
   if (!added->hostname.empty()) hostnames_.emplace(added->hostname, added->id);
   auto& tasks = tasks_[added->service];
   tasks.reserve(tasks.size() + 1);  // no more: there may be many services
@@ -131,6 +132,8 @@ void NameTable::remove(wire::NetworkStateId state_id) {
       const auto owner = owner_of(one.address);
       if (owner != owners_.end() && *owner == Owner(one.address, endpoint)) owners_.erase(owner);
     }
+    ipv6_task_count_ -=
+        std::ranges::any_of(endpoint->addresses, &NetworkAddress::ipv6_prefix) ? 1 : 0;
     hostnames_.erase({endpoint->hostname, endpoint->id});
     replaced_.push_back(*endpoint);
     endpoints_.erase(lower_bound_of(endpoint->id));

@@ -53,6 +53,7 @@ class NameTable {
   std::vector<wire::NetworkState> state() const;
   bool has_task_at(uint32_t address) const;
   bool has_published_ports() const;  // on all nodes
+  bool has_ipv6_tasks() const { return ipv6_task_count_ > 0; }
   size_t task_count() const { return endpoints_.size(); }
   // 0 if the network has no IPv6, or is not known.
   uint64_t ipv6_prefix(NetworkId id) const;
@@ -123,6 +124,7 @@ class NameTable {
   std::map<NetworkId, wire::NetworkRange> ranges_;
   std::map<ServiceId, wire::ServiceEntry> services_;
   Endpoints endpoints_;
+  size_t ipv6_task_count_ = 0;  // among endpoints_
   std::set<Name> names_;
   std::set<std::pair<std::string_view, TaskId>> hostnames_;        // the texts are in endpoints_
   std::map<ServiceId, std::vector<const wire::Endpoint*>> tasks_;  // by ID; no list is empty

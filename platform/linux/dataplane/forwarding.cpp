@@ -89,14 +89,18 @@ Forwarding::Forwarding(loop::Loop& loop, std::string path, bool has_ipv6, bool w
   }
 }
 
-// We switch nothing off while we run, so a setting that is off is so by the will of others.
+bool Forwarding::owns_ipv6() const {
+  return original_ && original_->contains(setting_of(Family::kIpv6, kAll));
+}
+
+// We switch nothing off that is in original_, so such a setting is off by the will of others.
 void Forwarding::read_settings() {
   const bool is_first = !original_;
   if (is_first) original_.emplace();
   std::vector<std::string> settings;
   for (const std::string& device : device_names(Family::kIpv4, TaskDevices::kSkip))
     settings.push_back(setting_of(Family::kIpv4, device));
-  for (const char* device : {kAll, kDefault}) settings.push_back(setting_of(Family::kIpv6, device));
+  if (owns_ipv6()) settings.push_back(setting_of(Family::kIpv6, kDefault));
   // A device that has forwarded may return, and its owner then writes a 1 that we cannot notice.
   std::erase_if(*original_, [](const auto& one) { return !one.second && !os::exists(one.first); });
   for (const std::string& setting : settings) {
@@ -115,7 +119,7 @@ bool Forwarding::was_on(Family family, const std::string& device) const {
 // True if another program has enabled forwarding for all devices.
 bool Forwarding::is_router(Family family) const {
   if (!is_on(setting_of(family, kAll))) return false;
-  return family == Family::kIpv4 || was_on(family, kAll) ||
+  return family == Family::kIpv4 || !owns_ipv6() ||
          (is_on(setting_of(family, kDefault)) && !was_on(family, kDefault));
 }
 
@@ -138,20 +142,33 @@ const std::map<Family, std::set<std::string>>& Forwarding::devices_of_others() {
   return devices;
 }
 
-Status Forwarding::start() {
+Status Forwarding::start(bool needs_ipv6) {
   ES_ASSERT(original_.has_value());
+  if (std::exchange(needs_ipv6_, needs_ipv6) != needs_ipv6) is_started_ = false;
   if (is_started_) return {};
+  if (!needs_ipv6) release_ipv6();
   ES_CHECK(switch_on());
   is_started_ = true;
   return watch_.restart();
 }
 
+void Forwarding::release_ipv6() {
+  if (owns_ipv6() && is_on(setting_of(Family::kIpv6, kAll)) && !is_router(Family::kIpv6))
+    static_cast<void>(switch_ipv6("0").ok());
+  for (const char* device : {kAll, kDefault}) original_->erase(setting_of(Family::kIpv6, device));
+}
+
 Status Forwarding::switch_on() {
+  const bool lacks_ipv6 = has_ipv6_ && needs_ipv6_ && !is_on(setting_of(Family::kIpv6, kAll));
+  for (const char* device : {kAll, kDefault}) {
+    const std::string setting = setting_of(Family::kIpv6, device);
+    if (lacks_ipv6) (*original_)[setting] = is_on(setting);
+  }
   std::string text;
   for (const auto& [setting, is_set] : *original_) text += setting + (is_set ? " 1\n" : " 0\n");
   if (text != saved_) ES_CHECK(os::write_file_atomically(path_, text, 0600));
   saved_ = std::move(text);
-  if (has_ipv6_ && !is_on(setting_of(Family::kIpv6, kAll))) ES_CHECK(switch_ipv6("1"));
+  if (lacks_ipv6) ES_CHECK(switch_ipv6("1"));
   if (is_router(Family::kIpv4)) return {};
   // Each new task causes a call, so the devices of tasks are read only if all were switched off.
   const bool has_default = is_on(setting_of(Family::kIpv4, kDefault));
@@ -165,8 +182,7 @@ Status Forwarding::switch_on() {
 
 void Forwarding::stop() {
   if (!original_) return;
-  if (has_ipv6_ && is_on(setting_of(Family::kIpv6, kAll)) && !is_router(Family::kIpv6))
-    static_cast<void>(switch_ipv6("0").ok());
+  release_ipv6();
   if (!is_router(Family::kIpv4)) {
     for (const std::string& device : device_names(Family::kIpv4, TaskDevices::kSkip)) {
       if (!was_on(Family::kIpv4, device))

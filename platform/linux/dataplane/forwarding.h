@@ -4,7 +4,8 @@
 //
 // IPv4: we set conf/DEVICE/forwarding, and leave net.ipv4.ip_forward to others. IPv6: only
 // conf/all/forwarding has an effect. Setting it also sets that of each device and conf/default,
-// which we put back, so that a new 1 there comes from another program.
+// which we put back, so that a new 1 there comes from another program. It is on only while tasks need
+// it, because Linux then no longer turns from a dead router to another one.
 
 #include <functional>
 #include <map>
@@ -30,11 +31,14 @@ class Forwarding {
   // forward. Valid until the next call, or stop().
   const std::map<Family, std::set<std::string>>& devices_of_others();
 
-  // Lets all present and future devices forward packets. No effect if they do already.
+  // Lets all present and future devices forward IPv4, and with `needs_ipv6` also IPv6. Without it, this
+  // ends the forwarding of IPv6 as stop() does. No effect if nothing has changed.
   // Pre: devices_of_others() was called after the last stop(). Errors: kIo.
-  Status start();
+  Status start(bool needs_ipv6);
   // Switches off what start() has switched on, unless another program wants it by now.
   void stop();
+  // Returns true if this daemon or an earlier one has switched the forwarding of IPv6 on.
+  bool owns_ipv6() const;
 
   // The floating address, while it is routed to its next holder; otherwise 0.
   uint32_t handed_over() const { return handed_over_; }
@@ -43,18 +47,21 @@ class Forwarding {
  private:
   void read_settings();
   Status switch_on();
+  void release_ipv6();
   bool was_on(Family family, const std::string& device) const;
   bool is_router(Family family) const;
 
   const std::string path_;
   const bool has_ipv6_;
-  // The values that settings would have without us, by their path. Nothing: not started.
+  // The values that settings would have without us, by their path; those of IPv6 only while
+  // owns_ipv6(). Nothing: not started.
   std::optional<std::map<std::string, bool>> original_;
   std::string saved_;  // the content of the file
   KernelWatch watch_;
   // Both hold until the settings change.
   std::optional<std::map<Family, std::set<std::string>>> others_;
   bool is_started_ = false;
+  bool needs_ipv6_ = false;  // at the last start()
   uint32_t handed_over_ = 0;
 };
 
