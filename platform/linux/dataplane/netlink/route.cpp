@@ -33,6 +33,10 @@ rtmsg route_header(Family family, unsigned char scope) {
   return route;
 }
 
+void add_route_mtu(Message& message, uint32_t mtu) {
+  if (mtu != 0) message.add_nested(RTA_METRICS, [&] { message.add_number(RTAX_MTU, mtu); });
+}
+
 }  // namespace
 
 Message create_veth(const VethPair& pair) {
@@ -86,8 +90,14 @@ Message add_address(int device, const IpAddress& address, uint8_t prefix_bits) {
   Message message(RTM_NEWADDR, kReplace, header);
   message.add(IFA_LOCAL, address.bytes());
   message.add(IFA_ADDRESS, address.bytes());
-  if (prefix_bits != 0)
-    message.add_number(IFA_FLAGS, uint32_t{header.ifa_flags} | IFA_F_NOPREFIXROUTE);
+  if (prefix_bits == 0) return message;
+  message.add_number(IFA_FLAGS, uint32_t{header.ifa_flags} | IFA_F_NOPREFIXROUTE);
+  if (address.family == Family::kIpv6) return message;
+  // Without this, getifaddrs(3) names the address itself, and libcoap 4.3.4 then takes each request for
+  // a broadcast. The two longest prefixes have no broadcast address of their own (RFC 3021).
+  const uint32_t broadcast =
+      prefix_bits > 30 ? INADDR_BROADCAST : Subnet::around(address.last, prefix_bits).last();
+  message.add(IFA_BROADCAST, IpAddress(broadcast).bytes());
   return message;
 }
 
@@ -102,14 +112,15 @@ Message add_neighbour(int device, const IpAddress& address, const Mac& mac) {
   return message;
 }
 
-Message add_route(int device, const IpAddress& destination,
-                  const std::optional<IpAddress>& source) {
+Message add_route(int device, const IpAddress& destination, const std::optional<IpAddress>& source,
+                  uint32_t mtu) {
   rtmsg header = route_header(destination.family, RT_SCOPE_LINK);
   header.rtm_dst_len = destination.bits();
   Message message(RTM_NEWROUTE, kReplace, header);
   if (source) message.add(RTA_PREFSRC, source->bytes());
   message.add(RTA_DST, destination.bytes());
   message.add_number(RTA_OIF, device);
+  add_route_mtu(message, mtu);
   return message;
 }
 
@@ -122,7 +133,7 @@ Message add_route(int device, const IpRange& range, const IpAddress& gateway,
   message.add(RTA_GATEWAY, gateway.bytes());
   message.add(RTA_PREFSRC, source.bytes());
   message.add_number(RTA_OIF, device);
-  message.add_nested(RTA_METRICS, [&] { message.add_number(RTAX_MTU, mtu); });
+  add_route_mtu(message, mtu);
   return message;
 }
 
@@ -208,11 +219,12 @@ Message add_tunnel_route(int device, const IpAddress& destination, const IpAddre
 }
 
 Message add_default_route(int device, const IpAddress& gateway,
-                          const std::optional<IpAddress>& source) {
+                          const std::optional<IpAddress>& source, uint32_t mtu) {
   Message message(RTM_NEWROUTE, kReplace, route_header(gateway.family, RT_SCOPE_UNIVERSE));
   message.add(RTA_GATEWAY, gateway.bytes());
   message.add_number(RTA_OIF, device);
   if (source) message.add(RTA_PREFSRC, source->bytes());
+  add_route_mtu(message, mtu);
   return message;
 }
 

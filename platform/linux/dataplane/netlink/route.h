@@ -29,13 +29,15 @@ Message create_veth(const VethPair& pair);
 Message delete_device(const std::string& name);
 Message bring_up(int device);
 Message set_mtu(int device, uint32_t mtu);
-// Adds an address, but no route for its prefix. `prefix_bits`: 0 for a host address (/32 or /128).
+// Adds an address, but no route for its prefix. `prefix_bits`: 0 for a host address (/32 or /128),
+// which gets no broadcast address.
 Message add_address(int device, const IpAddress& address, uint8_t prefix_bits = 0);
 // A permanent neighbour entry, so that the device needs no ARP or NDP.
 Message add_neighbour(int device, const IpAddress& address, const Mac& mac);
 // A host route through the device. `source`: the preferred source address, which must be local.
+// `mtu`: in bytes; 0: that of the device.
 Message add_route(int device, const IpAddress& destination,
-                  const std::optional<IpAddress>& source = {});
+                  const std::optional<IpAddress>& source = {}, uint32_t mtu = 0);
 // A route to `range` through the gateway. Packets get this source address, and are not larger than
 // `mtu`.
 Message add_route(int device, const IpRange& range, const IpAddress& gateway,
@@ -60,9 +62,9 @@ Message remove_fdb_entry(int device, const Mac& mac, uint32_t address);
 // A host route through a node in the tunnel.
 Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node);
 // The default route. There must be a route to the gateway. `source`: the preferred source address;
-// nothing: the first one of the device.
+// nothing: the first one of the device. `mtu`: as above.
 Message add_default_route(int device, const IpAddress& gateway,
-                          const std::optional<IpAddress>& source = {});
+                          const std::optional<IpAddress>& source = {}, uint32_t mtu = 0);
 
 // Makes the address local for as long as the device exists. Unlike with add_address(), no program
 // finds it among the addresses of interfaces.
