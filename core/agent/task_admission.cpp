@@ -73,6 +73,7 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     local.task.connectivity = task.connectivity;
     local.task.waits_for = task.waits_for;
     local.task.has_spec_run = task.has_spec_run;
+    const bool was_followed = std::exchange(local.task.is_followed, task.is_followed);
     if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
@@ -82,7 +83,8 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     controller_.reconcile(wall, local);
     if (task.may_resume()) local.mark_unreported();
     // If there are no managers after a boot, the saved desired state decides.
-    if (local.task.desired_state != before) controller_.save(local);
+    if (local.task.desired_state != before || was_followed != task.is_followed)
+      controller_.save(local);
     return;
   }
   const std::optional<std::string> rejection = wants_to_run(task) || task.may_resume()

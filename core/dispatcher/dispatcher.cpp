@@ -7,6 +7,7 @@
 
 #include "core/dispatcher/network_state.h"
 #include "core/dispatcher/volume_assignments.h"
+#include "core/model/floating_address.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_devices.h"
 #include "core/state/change.h"
@@ -25,13 +26,18 @@ Task without_large_fields(const Task& task) {
   return small;
 }
 
-// Adds the labels that the container's placeholders read. The tables do not store them for each
-// task.
+bool is_followed(const state::Ref<Service>& service) {
+  return service && service->spec.labels.contains(kFollowLabel);
+}
+
+// Adds what the node needs of the service's labels: whether the floating address follows it, and those
+// that the container's placeholders read. The tables do not store them for each task.
 Task with_service_labels(const state::Tables& tables, Task task) {
   const auto reads = [&](const FileUse& use) {
     const auto file = tables.file(use.id);
     return file && reads_service_labels(file->spec);
   };
+  task.is_followed = is_followed(tables.service(task.service_id));
   const ContainerSpec& container = task.spec->container;
   if (!reads_service_labels(container) && std::ranges::none_of(files_of(container), reads))
     return task;
@@ -144,12 +150,21 @@ void Dispatcher::on_event(const state::Event& event) {
 }
 
 void Dispatcher::update_dependants(const state::Tables& tables, const state::Liveness& liveness) {
-  for (const state::Ref<Task>& task : dependencies_.outdated(tables, liveness)) {
-    const auto session = sessions_.find(task->node_id);
-    if (session == sessions_.end() || !session->second.sent.contains(task->id)) continue;
-    session->second.sent[task->id] = TaskState::kNew;
-    dirty_.insert(task->node_id);
+  for (const state::Ref<Task>& task : dependencies_.outdated(tables, liveness)) send_again(*task);
+}
+
+// The label of a service changes without new tasks.
+void Dispatcher::update_followed_tasks(const state::Tables& tables) {
+  for (const ServiceId service : std::exchange(relabelled_services_, {})) {
+    for (const state::Ref<Task>& task : tables.tasks_of_service(service)) send_again(*task);
   }
+}
+
+void Dispatcher::send_again(const Task& task) {
+  const auto session = sessions_.find(task.node_id);
+  if (session == sessions_.end() || !session->second.sent.contains(task.id)) return;
+  session->second.sent[task.id] = TaskState::kNew;
+  dirty_.insert(task.node_id);
 }
 
 void Dispatcher::update_keepers(const state::Tables& tables, const state::Liveness& liveness) {
@@ -170,6 +185,8 @@ void Dispatcher::track(const state::Altered<Service>& service) {
       service.before->spec.labels != service.after->spec.labels &&
       reads_service_labels(service.after->spec.task->container))
     changed_services_.insert(service.after->id);
+  if (service.before && service.after && is_followed(service.before) != is_followed(service.after))
+    relabelled_services_.insert(service.after->id);
   const auto before = entry_of(service.before);
   const auto after = entry_of(service.after);
   if (before == after) return;
@@ -342,6 +359,7 @@ std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables
   update_tunnel_need(tables);
   update_device_names(tables);
   update_host_paths(tables);
+  update_followed_tasks(tables);
   fan_out_changes(tables);
   for (const NodeId node : std::exchange(network_dirty_, {})) {
     const auto session = sessions_.find(node);

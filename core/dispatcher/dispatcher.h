@@ -76,6 +76,8 @@ class Dispatcher {
   void update_tunnel_need(const state::Tables& tables);
   void update_host_paths(const state::Tables& tables);
   void update_device_names(const state::Tables& tables);
+  void update_followed_tasks(const state::Tables& tables);
+  void send_again(const Task& task);
   void fan_out_changes(const state::Tables& tables);
   void fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change);
   void update_subscriptions(const state::Tables& tables, NodeId node, Session& session);
@@ -96,6 +98,7 @@ class Dispatcher {
   // ports, or has other labels for its placeholders.
   std::set<NodeId> changed_hosts_;
   std::set<ServiceId> changed_services_;
+  std::set<ServiceId> relabelled_services_;       // They have got or lost kFollowLabel.
   std::set<wire::NetworkStateId> changed_peers_;  // sent to all nodes that have a network
   std::set<NodeId> dirty_;          // may need new assignments, or can now get those that wait
   std::set<NodeId> network_dirty_;  // may need new network state only

@@ -164,6 +164,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(node::BroadcastArp& effect) { ports_.lan->broadcast(effect.packet); }
   void execute(node::AskNeighbours& effect) { ports_.lan->ask_neighbours(effect.whom); }
   void execute(node::AssignAddress& effect) { ports_.lan->assign(effect.lifetime); }
+  void execute(node::SendFromAddress& effect) { ports_.lan->send_from_address(effect.service); }
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);
   void execute(agent::MountImage& effect) { prepare(std::move(effect), {}); }

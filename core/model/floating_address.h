@@ -14,6 +14,8 @@
 namespace es {
 
 constexpr const char* kFloatingAddressLabel = "edgeswarm.floating-addr";
+// The address prefers a board on which a task of the service with this label serves (decision 0107).
+constexpr const char* kFollowLabel = "edgeswarm.floating-addr.follow";
 
 // The probes before the address is used. RFC 5227 §2.1.1 has as many, but takes 4 to 7 s for them.
 // Together, they must outlast the sleep of a Wi-Fi station in power-saving mode, about 300 ms.

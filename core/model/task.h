@@ -238,6 +238,8 @@ struct Task {
   bool checks_data = false;
   // The missing sources of bind mounts that its node creates, with commas; only for messages.
   Shared<std::string> created_paths = {};
+  // Only in assignments: the floating address follows its service.
+  bool is_followed = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -257,7 +259,7 @@ struct Task {
       field(18, "HomeNodeID", &Task::home_node), field(19, "Replaces", &Task::replaces),
       field(25, "SpecHasRun", &Task::has_spec_run), field(26, "WaitsFor", &Task::waits_for),
       field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths),
-      field(29, "ChecksData", &Task::checks_data));
+      field(29, "ChecksData", &Task::checks_data), field(30, "Followed", &Task::is_followed));
   bool operator==(const Task&) const = default;
 };
 

@@ -114,7 +114,7 @@ struct ProbePaths {
   bool all_have_tunnels = false;
 };
 
-// See ports::Lan for these four. Results: LanChanged and ArpReceived.
+// See ports::Lan for these five. Results: LanChanged and ArpReceived.
 struct WatchArp {
   uint32_t floating_ip = 0;
 };
@@ -126,6 +126,9 @@ struct AskNeighbours {
 };
 struct AssignAddress {
   Duration lifetime;
+};
+struct SendFromAddress {
+  ServiceId service;
 };
 
 // See ports::Runtime::fence_volumes(). No result.
@@ -151,7 +154,7 @@ using Effect =
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
                  agent::CopyImage, WatchArp, BroadcastArp, AskNeighbours, AssignAddress,
                  agent::WatchDevices, agent::KillContainer, agent::MirrorRequest, CheckDisk,
-                 ExtendTimeouts, agent::ScanPaths, FenceVolumes, RebootBoard>;
+                 ExtendTimeouts, agent::ScanPaths, FenceVolumes, RebootBoard, SendFromAddress>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

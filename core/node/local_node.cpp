@@ -51,7 +51,7 @@ Instant LocalNode::run_to_completion(Step& step) {
     pump_agent(step);
   } while (!step.to_self.empty());
   election_.configure(step, membership().cluster, membership().floating_address);
-  if (election_.is_configured()) election_.advance(step, holder_priority());
+  if (election_.is_configured()) election_.advance(step, holder_priority(), followed_service());
   disk_.advance(step);
   return agent_deadline;
 }
@@ -69,6 +69,19 @@ HolderPriority LocalNode::holder_priority() const {
                            (own.paths.reaches_other_node && paths_.reaches_published_tasks()));
   const bool has_mesh = own.task_networks && own.overlay_networks && own.refused_ports.empty();
   return has_peer && paths_work && has_mesh ? HolderPriority::kHealthy : HolderPriority::kDegraded;
+}
+
+// A task counts until its container has ended. If the address left earlier, the task's last datagrams would
+// come from this board's own address.
+FollowedService LocalNode::followed_service() const {
+  FollowedService found;
+  for (const auto& [id, local] : agent_.tasks()) {
+    if (!local.task.is_followed || is_terminal(local.status.state)) continue;
+    if (agent::owns_process(local.container) && is_serving(local.status))
+      return {local.task.service_id, true};
+    found.id = local.task.service_id;
+  }
+  return found;
 }
 
 void LocalNode::pump_agent(Step& step) {

@@ -127,6 +127,7 @@ class LocalNode {
   void pump_agent(Step& step);
   void describe(Step& step, NodeDescription description);
   HolderPriority holder_priority() const;
+  FollowedService followed_service() const;
   Instant next_deadline(Instant agent_deadline) const;
   void fence_self(Step& step);
   void end_membership(Step& step, std::string reason);

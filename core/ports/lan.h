@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/arp.h"
 
@@ -44,6 +45,9 @@ class Lan {
   // even if this process is dead. 0 removes it now; packets that still arrive for it are then
   // routed on to the next holder for two seconds. A failure is reported as a change of the link.
   virtual void assign(Duration lifetime) = 0;
+  // From now on, the flows that this node's tasks of `service` open from their published UDP ports have
+  // the floating address as their source. An empty ID ends that.
+  virtual void send_from_address(ServiceId service) = 0;
 };
 
 }  // namespace es::ports

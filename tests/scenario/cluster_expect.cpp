@@ -433,6 +433,11 @@ Status ClusterScenario::expect_floating(Line& line) {
     if (port->has(parse_ipv4(ip).value_or(0))) holders.push_back(world_.board_name(port->board()));
   }
   ES_CHECK(expect_name(line, "holders", list_text(holders)));
+  std::vector<std::string> sources;
+  for (const sim::LanPort* port : world_.segment().ports) {
+    if (!port->source_service().empty()) sources.push_back(world_.board_name(port->board()));
+  }
+  ES_CHECK(expect_name(line, "sources", list_text(sources)));
   ES_TRY(const auto observer, line.option("at"));
   if (!observer) return line.finish();
   ES_TRY(const sim::Board* board, world_.board(*observer));

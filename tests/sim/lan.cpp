@@ -80,6 +80,7 @@ void LanPort::report_link() {
 }
 
 void LanPort::daemon_died() {
+  source_service_ = {};
   segment_.changed_at = segment_.schedule.now();
   listener_ = nullptr;
 }

@@ -35,6 +35,7 @@ class LanPort final : public ports::Lan {
   void broadcast(ArpPacket packet) override;
   void ask_neighbours(ports::Neighbours whom) override;
   void assign(Duration lifetime) override;
+  void send_from_address(ServiceId service) override { source_service_ = service; }
 
   void set_interface(const std::string& ip, bool has_link);
   void daemon_died();
@@ -48,6 +49,7 @@ class LanPort final : public ports::Lan {
   // The floating address, if a daemon watches it and has a link; otherwise 0.
   uint32_t watched() const;
   bool has(uint32_t ip) const { return assigned_ == ip && segment_.schedule.now() < expires_at_; }
+  ServiceId source_service() const { return source_service_; }
   bool reaches(const LanPort& other) const;
   // True if the gateway or another board would answer now.
   bool has_neighbour() const;
@@ -71,6 +73,7 @@ class LanPort final : public ports::Lan {
   Listener* listener_ = nullptr;
   uint32_t assigned_ = 0;
   Instant expires_at_;
+  ServiceId source_service_;
   bool is_wireless_ = false;
   std::optional<bool> reaches_gateway_;
   Instant stalled_until_;

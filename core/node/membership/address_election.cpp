@@ -7,9 +7,6 @@ namespace es::node {
 
 namespace {
 
-// A node counts as healthy only after this time. It exceeds kAddressAnnounceInterval, so that a
-// node that was cut off loses against the holder that has served the clients meanwhile.
-constexpr Duration kHealthyHoldDown = milliseconds(1'500);
 // How long a holder may be degraded. Nodes notice a common fault, or its end, at different times.
 constexpr Duration kPreemptDelay = milliseconds(2'500);
 // Announcements on request keep this distance. Below the time that a takeover probes.
@@ -63,15 +60,17 @@ void AddressElection::lan_changed(Step& step, const ports::LanLink& link) {
   if (!link.error.empty() && link.error != link_.error)
     step.log("network").warn("cannot hold the floating address", {{"error", link.error}});
   link_ = link;
+  followed_ = {};
+  update_source(step);
   holder_ = foreign_ = {};
-  healthy_since_ = outranks_holder_since_ = answered_since_ = gateway_heard_at_ = kNever;
-  priority_ = std::min(priority_, HolderPriority::kDegraded);
+  outranks_holder_since_ = answered_since_ = gateway_heard_at_ = kNever;
+  standing_.link_changed();
   wait(step.now, {});
 }
 
 HolderRank AddressElection::probe_rank() const {
   // A node that can send, but not receive, must not keep the others waiting for ever.
-  return {.priority = is_lan_silent() ? HolderPriority::kLeaving : priority_,
+  return {.standing = is_lan_silent() ? HolderStanding() : standing_.get(),
           .ip = link_.own_ip,
           .is_wireless = link_.is_wireless,
           .is_accepting = state_ == State::kAccepting};
@@ -119,9 +118,10 @@ void AddressElection::on_probe(Step& step, const std::optional<HolderRank>& othe
   if (is_probing() && (!other || other->is_accepting || other->beats(probe_rank())))
     wait(step.now, kArpProbeInterval * (kArpProbeCount + 1));
   if (!other || !is_assigned()) return;
-  const bool is_better = is_holder() ? other->priority > priority_ : other->beats(probe_rank());
+  const bool is_better =
+      is_holder() ? other->standing > standing_.get() : other->beats(probe_rank());
   if (other->is_accepting && is_better) return drain(step);
-  if (state_ == State::kHolding && other->priority <= priority_) announce_soon();
+  if (state_ == State::kHolding && other->standing <= standing_.get()) announce_soon();
 }
 
 void AddressElection::on_announcement(Step& step, uint64_t mac, const HolderRank& other) {
@@ -132,14 +132,15 @@ void AddressElection::on_announcement(Step& step, uint64_t mac, const HolderRank
   if (!is_assigned() || foreign_.mac == mac) foreign_ = {};
   if (is_holder()) return on_second_holder(step.now, other);
   if (state_ == State::kDraining) return;
-  const bool outranks = priority_ > other.priority;
+  const bool outranks = standing_.get() > other.standing;
   // The previous holder has missed the start of the handover, or has recovered.
   if (state_ == State::kAccepting) return outranks ? send_probe(step) : drain(step);
   outranks_holder_since_ = outranks ? earlier(outranks_holder_since_, step.now) : kNever;
   if (!outranks) return wait(step.now, kHolderTimeout);
   const Instant preempt_at =
       std::max(outranks_holder_since_ + kPreemptDelay, holder_heard_since_ + kHolderRecoveryTime);
-  const bool is_needed = other.priority == HolderPriority::kLeaving || step.now >= preempt_at;
+  const bool is_needed =
+      other.standing.priority == HolderPriority::kLeaving || step.now >= preempt_at;
   if (!is_needed) return wait(step.now, kHolderTimeout);
   if (state_ != State::kTakingOver) begin_probing(step.now, State::kTakingOver);
 }
@@ -173,24 +174,29 @@ void AddressElection::on_unranked_claim(Step& step, uint64_t mac) {
   foreign_ = {mac, 0, step.now};
 }
 
-void AddressElection::set_priority(Instant now, HolderPriority priority) {
-  if (!has_network_state_) priority = std::min(priority, HolderPriority::kDegraded);
-  const bool is_healthy = priority == HolderPriority::kHealthy;
-  const bool is_leaving = priority == HolderPriority::kLeaving;
-  healthy_since_ = is_healthy ? earlier(healthy_since_, now) : kNever;
-  leaving_since_ = is_leaving ? earlier(leaving_since_, now) : kNever;
-  if (is_healthy && now < healthy_since_ + kHealthyHoldDown) priority = HolderPriority::kDegraded;
-  if (std::exchange(priority_, priority) == priority) return;
+void AddressElection::set_standing(Instant now, HolderStanding standing) {
+  if (!standing_.update(now, standing)) return;
   if (state_ == State::kHolding) announce_soon();
-  if (is_probing() && is_leaving) wait(now, kHolderTimeout);
+  if (is_probing() && standing_.is_leaving()) wait(now, kHolderTimeout);
 }
 
-void AddressElection::advance(Step& step, HolderPriority priority) {
+// A node that shuts down goes on until its tasks have stopped. One datagram from its own address would turn
+// a client to a board that is about to be off.
+void AddressElection::update_source(Step& step) {
+  const bool goes_on = standing_.is_leaving() && !translated_.empty();
+  const ServiceId wanted = is_holder() || goes_on ? followed_ : ServiceId();
+  if (std::exchange(translated_, wanted) != wanted) step.out.add(SendFromAddress{wanted});
+}
+
+void AddressElection::advance(Step& step, HolderPriority priority,
+                              const FollowedService& followed) {
   if (link_.own_ip == 0) return;
   release_if_expired(step);
-  set_priority(step.now, priority);
+  set_standing(step.now, {priority, followed.serves});
+  followed_ = followed.id;
+  update_source(step);
   if (step.now < deadline_) return;
-  const bool is_leaving = priority_ == HolderPriority::kLeaving;
+  const bool is_leaving = standing_.is_leaving();
   switch (state_) {
     case State::kBackup:
       if (is_leaving) return wait(step.now, kHolderTimeout);
@@ -205,7 +211,8 @@ void AddressElection::advance(Step& step, HolderPriority priority) {
       return hold(step);
     case State::kHolding:
       if (!is_leaving) return announce(step, kAddressAnnounceInterval);
-      if (step.now < leaving_since_ + kSuccessorTimeout) return announce(step, kArpProbeInterval);
+      if (step.now < standing_.leaving_since() + kSuccessorTimeout)
+        return announce(step, kArpProbeInterval);
       return release(step, "this node shuts down");
     case State::kOutranked:
       return drain(step);
@@ -278,7 +285,8 @@ void AddressElection::hold(Step& step) {
 
 void AddressElection::announce(Step& step, Duration next) {
   step.out.add(AssignAddress{kAddressLifetime});
-  announced_ = {.priority = priority_, .ip = link_.own_ip};
+  update_source(step);  // before the announcement brings the clients
+  announced_ = {.standing = standing_.get(), .ip = link_.own_ip};
   announced_.hears_gateway = step.now >= held_since_ && gateway_heard_at_ != kNever &&
                              step.now < gateway_heard_at_ + kGatewayTimeout;
   announced_.seniority = seniority_after(step.now - held_since_);
@@ -297,6 +305,7 @@ void AddressElection::release(Step& step, const char* reason) {
   step.log("network").info("this node gives up the floating address",
                            {{"address", ipv4_text(address_.ip)}, {"reason", reason}});
   wait(step.now, kHolderTimeout);
+  update_source(step);
 }
 
 void AddressElection::drain(Step& step) {

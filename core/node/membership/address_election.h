@@ -11,7 +11,7 @@
 #include <string>
 
 #include "core/model/floating_address.h"
-#include "core/node/membership/holder_rank.h"
+#include "core/node/membership/own_standing.h"
 #include "core/node/step.h"
 #include "core/ports/lan.h"
 
@@ -25,6 +25,12 @@ constexpr Duration kAddressLifetime = seconds(3);
 // After the last announcement, the others begin to probe. One lost announcement must not cause it.
 constexpr Duration kHolderTimeout = milliseconds(2'300);
 
+// This node's part of the service that the address follows.
+struct FollowedService {
+  ServiceId id = {};  // empty: the node has no task of it
+  bool serves = false;
+};
+
 class AddressElection {
  public:
   // `setting`: the label of the cluster. Gives up the previous address if it has changed; an empty
@@ -34,10 +40,9 @@ class AddressElection {
 
   void lan_changed(Step& step, const ports::LanLink& link);
   void receive(Step& step, const ArpPacket& packet, bool is_from_gateway);
-  // The data plane has the complete network state. Until then, this node is at best kDegraded.
-  void network_state_applied() { has_network_state_ = true; }
+  void network_state_applied() { standing_.network_state_applied(); }
   // Call this after each event. `priority`: what this node deserves now.
-  void advance(Step& step, HolderPriority priority);
+  void advance(Step& step, HolderPriority priority, const FollowedService& followed);
   Instant next_deadline() const { return link_.own_ip == 0 ? kNever : deadline_; }
 
   // True while clients may send their packets for the address to this node.
@@ -77,7 +82,8 @@ class AddressElection {
   void on_announcement(Step& step, uint64_t mac, const HolderRank& other);
   void on_second_holder(Instant now, const HolderRank& other);
   void on_unranked_claim(Step& step, uint64_t mac);
-  void set_priority(Instant now, HolderPriority priority);
+  void set_standing(Instant now, HolderStanding standing);
+  void update_source(Step& step);
   void wait(Instant now, Duration delay);
   void begin_probing(Instant now, State state);
   void listen(Step& step);
@@ -94,10 +100,9 @@ class AddressElection {
   FloatingAddress address_;
   ClusterId cluster_;
   ports::LanLink link_;
-  bool has_network_state_ = false;
-  HolderPriority priority_ = HolderPriority::kDegraded;
-  Instant healthy_since_ = kNever;
-  Instant leaving_since_ = kNever;
+  OwnStanding standing_;
+  ServiceId followed_;
+  ServiceId translated_;  // as in the last SendFromAddress
   State state_ = State::kBackup;
   Instant deadline_ = kNever;  // of the state's next action
   int probes_sent_ = 0;

@@ -11,15 +11,22 @@
 
 namespace es::node {
 
-// A node takes the address from a holder with a lower priority, never from an equal one.
 enum class HolderPriority : uint8_t {
   kLeaving = 0,   // it shuts down, and never takes the address
   kDegraded = 1,  // connections to its published ports may fail
   kHealthy = 2,
 };
 
-struct HolderRank {
+// A node takes the address from a holder with a lower standing, never from an equal one.
+struct HolderStanding {
   HolderPriority priority = HolderPriority::kLeaving;
+  bool has_task = false;  // A task of the service that the address follows serves on the node.
+
+  auto operator<=>(const HolderStanding&) const = default;
+};
+
+struct HolderRank {
+  HolderStanding standing = {};
   uint32_t ip = 0;  // the node's own; among equals, the lower one wins
   // Only probes have these two.
   bool is_wireless = false;

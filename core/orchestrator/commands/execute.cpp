@@ -16,6 +16,7 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/guest_rules.h"
+#include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/restore.h"
@@ -370,6 +371,7 @@ auto handler(Outcome (*function)(const C&, Draft&), Draft& draft, const CommandC
 Result<CommandResult> create_single_service(const CreateService& command, state::Draft& draft,
                                             const CommandContext& context) {
   ES_CHECK(check_shared_network(draft, command.spec));
+  ES_CHECK(check_only_follower(draft, command.spec));
   return create_service(command, draft, context);
 }
 

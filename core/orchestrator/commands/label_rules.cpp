@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "core/model/floating_address.h"
 #include "core/model/label_registry.h"
 #include "core/model/stack.h"
 #include "core/model/task_devices.h"
@@ -77,6 +78,9 @@ Status check_service_labels(const state::Draft& draft, const ServiceSpec& spec,
     of_volumes.insert(mount.volume.labels.begin(), mount.volume.labels.end());
   for (const Mount& mount : container.mounts)
     ES_CHECK(check_labels(LabelPlace::kVolume, mount.volume.labels, of_volumes));
+  if (spec.labels.contains(kFollowLabel) && (spec.mode.replicated_job || spec.mode.global_job))
+    return invalid("the floating address cannot follow a job; remove the label " +
+                   std::string(kFollowLabel));
   if (spec.task == before.task) return {};
   ES_CHECK(check_setting_conflicts(*spec.task));
   ES_CHECK(check_device_count(draft, spec));
@@ -84,6 +88,20 @@ Status check_service_labels(const state::Draft& draft, const ServiceSpec& spec,
   const uint32_t level = feature_level_of(LabelPlace::kContainer, container.labels);
   if (level <= feature_level_of(LabelPlace::kContainer, stored_labels)) return {};
   return check_nodes_know(draft, *spec.task, level);
+}
+
+Status check_only_follower(const state::Draft& draft, const ServiceSpec& spec,
+                           const std::set<std::string>& leaving) {
+  if (!spec.labels.contains(kFollowLabel)) return {};
+  for (const state::Ref<Service>& other : draft.services()) {
+    const std::string& name = other->spec.name;
+    if (name == spec.name || leaving.contains(name) || !other->spec.labels.contains(kFollowLabel))
+      continue;
+    return precondition("the floating address can follow only one service, and " + name +
+                        " asks for it, too; remove the label " + kFollowLabel +
+                        " from one of them");
+  }
+  return {};
 }
 
 }  // namespace es::orchestrator

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/orchestrator/channels.h"
 #include "core/orchestrator/commands/guest_rules.h"
+#include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/warnings.h"
@@ -190,6 +191,20 @@ Status check_no_second_writer(const Draft& draft, const CommandContext& context,
   return {};
 }
 
+// `scratch` has the services of all releases, and those that they remove.
+Status check_followers(const Draft& scratch, const std::map<std::string, StackRelease>& releases) {
+  std::set<std::string> leaving;
+  for (const auto& [stack, release] : releases)
+    leaving.insert(release.pruned.begin(), release.pruned.end());
+  for (const auto& [stack, release] : releases) {
+    for (const ServiceSpec& spec : release.services) {
+      if (const Status only = check_only_follower(scratch, spec, leaving); !only.ok())
+        return prefixed("service " + spec.name + ": ", only.error());
+    }
+  }
+  return {};
+}
+
 // Returns true if the release would only repeat the last one.
 bool changes_nothing(const Releases& earlier, const StackRelease& release) {
   if (earlier.empty() || earlier.back()->phase != ReleasePhase::kSucceeded) return false;
@@ -326,6 +341,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     release.id = StackReleaseId::draw(context.prng);
     accepted[requested.stack] = std::move(release);
   }
+  ES_CHECK(check_followers(scratch, accepted));
   for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
   if (origin.bundle) accept_bundle(draft, origin, stacks, !accepted.empty());

@@ -8,6 +8,7 @@
 #include "core/base/ascii.h"
 #include "core/base/result.h"
 #include "core/model/dependency.h"
+#include "core/model/floating_address.h"
 #include "core/model/service.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/file_rules.h"
@@ -256,8 +257,11 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   if (!before) return not_found("service " + command.id.to_string() + " not found");
   if (!command.rollback) ES_CHECK(validate(command.spec));
   if (!is_current(draft, before, command.version)) return out_of_sequence();
-  if (!command.rollback || before->previous_spec)
-    ES_CHECK(check_shared_network(draft, command.rollback ? *before->previous_spec : command.spec));
+  if (!command.rollback || before->previous_spec) {
+    const ServiceSpec& next = command.rollback ? *before->previous_spec : command.spec;
+    ES_CHECK(check_shared_network(draft, next));
+    if (!before->spec.labels.contains(kFollowLabel)) ES_CHECK(check_only_follower(draft, next));
+  }
   ES_TRY(CommandResult result, command.rollback
                                    ? roll_back(*before, draft, context)
                                    : change_service(*before, command.spec, draft, context));

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/dependency.h"
+#include "core/model/floating_address.h"
 #include "core/model/static_address.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -102,6 +103,11 @@ std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Dr
     warnings.push_back(
         "the service is reached at " + addresses +
         ", but does not send from it; that needs one replica and the update order stop-first");
+  if (spec.labels.contains(kFollowLabel) && draft.cluster() &&
+      floating_address_in(draft.cluster()->spec.labels).empty())
+    warnings.push_back(
+        "the cluster has no floating address that could follow the service; set one with "
+        "`edgeswarm swarm update --floating-addr`");
   if (std::string warning = masquerade_warning(spec, draft); !warning.empty())
     warnings.push_back(std::move(warning));
   return warnings;

@@ -14,7 +14,7 @@ namespace es::client::compose {
 namespace {
 
 // The mapping that has an `x-edgeswarm`.
-enum class ExtensionPlace : uint8_t { kFile, kServiceOrVolume, kPort, kOther };
+enum class ExtensionPlace : uint8_t { kFile, kService, kVolume, kServiceOrVolume, kPort, kOther };
 
 struct ExtensionSetting {
   std::string_view key;
@@ -43,15 +43,21 @@ Status check_port_source(const Value& value) {
   return value.make_error("must be keep or node");
 }
 
+Status check_floating_setting(const Value& value) {
+  return value.text == "follow" ? Status() : value.make_error("can only be follow");
+}
+
 constexpr ExtensionSetting kExtensionSettings[] = {
     {"defaults", ExtensionPlace::kFile, check_defaults},
     {"spread", ExtensionPlace::kFile, check_spread},
     {"mirror", ExtensionPlace::kServiceOrVolume, check_mirror_setting},
     {"failover", ExtensionPlace::kServiceOrVolume, check_mirror_setting},
+    {kFloatingAddressKey, ExtensionPlace::kService, check_floating_setting},
     {"source", ExtensionPlace::kPort, check_port_source}};
 
 const char* place_text(ExtensionPlace place) {
   if (place == ExtensionPlace::kFile) return "at the top of the file";
+  if (place == ExtensionPlace::kService) return "of a service";
   return place == ExtensionPlace::kPort ? "in the long form of a port"
                                         : "of a service, or of a volume that is not external";
 }
@@ -66,7 +72,10 @@ Status check_extension_setting(const Value& value, ExtensionPlace place) {
         "x-edgeswarm does not have this key; " +
         (match ? "did you mean " + *match + "?" : "it has " + joined_with(known, ", ")));
   }
-  if (setting->place != place)
+  const bool is_service_or_volume =
+      place == ExtensionPlace::kService || place == ExtensionPlace::kVolume;
+  if (setting->place == ExtensionPlace::kServiceOrVolume ? !is_service_or_volume
+                                                         : setting->place != place)
     return value.make_error("this key belongs in an x-edgeswarm " +
                             std::string(place_text(setting->place)) + "; move it there");
   if (value.kind > Value::Kind::kScalar) return value.make_error("must be a single value");
@@ -76,10 +85,9 @@ Status check_extension_setting(const Value& value, ExtensionPlace place) {
 // `keys` leads from the top of the file to `map`. An item of a list has an empty key.
 ExtensionPlace place_of(const Value& map, const std::vector<std::string_view>& keys) {
   if (keys.empty()) return ExtensionPlace::kFile;
-  if (keys.size() == 2 && keys[0] == "volumes" && !is_external(map))
-    return ExtensionPlace::kServiceOrVolume;
+  if (keys.size() == 2 && keys[0] == "volumes" && !is_external(map)) return ExtensionPlace::kVolume;
   if (keys[0] != "services" && keys[0] != "jobs") return ExtensionPlace::kOther;
-  if (keys.size() == 2) return ExtensionPlace::kServiceOrVolume;
+  if (keys.size() == 2) return ExtensionPlace::kService;
   return keys.size() == 4 && keys[2] == "ports" ? ExtensionPlace::kPort : ExtensionPlace::kOther;
 }
 

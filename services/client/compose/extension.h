@@ -10,6 +10,8 @@
 namespace es::client::compose {
 
 constexpr const char* kExtensionKey = "x-edgeswarm";
+// In a service, `x-edgeswarm: {floating-addr: follow}` stands for kFollowLabel.
+constexpr const char* kFloatingAddressKey = "floating-addr";
 
 // Returns true for a key that begins with "x-" and belongs to the user or to another program.
 bool is_foreign_extension(std::string_view key);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/floating_address.h"
 #include "core/model/task_settings.h"
 #include "services/client/compose/extension.h"
 #include "services/client/compose/keys.h"
@@ -144,6 +145,7 @@ Result<Json> ServiceBuilder::build() {
   escape_templates();
   ES_TRY(const Labels mirror, mirror_labels_of(service_, service_["deploy.labels"]));
   for (const auto& [label, text] : mirror) spec_["Labels"][label] = text;
+  if (service_[kExtensionKey][kFloatingAddressKey]) spec_["Labels"][kFollowLabel] = "true";
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
   container()["Labels"][kStackLabel] = project_.name;

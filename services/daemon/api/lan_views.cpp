@@ -1,6 +1,7 @@
 #include "services/daemon/api/lan_views.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/model/node_lans.h"
 #include "core/state/tables.h"
@@ -29,6 +30,50 @@ std::vector<NamedLans> lans_of_live_nodes(const Backends& backends) {
   }
   std::ranges::sort(all, {}, &NamedLans::node);
   return all;
+}
+
+// The address needs up to 13 s to follow a task; see core/node/membership/address_election.cpp.
+constexpr Duration kMaxFollowDelay = seconds(30);
+
+// Returns the names of the nodes on which the service has served for a while; none if one is the holder.
+std::set<std::string> nodes_without_address(const Backends& backends, const Service& service,
+                                            const std::string& holder_ip) {
+  const state::Tables& tables = *backends.cluster.tables();
+  std::set<std::string> names;
+  for (const state::Ref<Task>& task : tables.tasks_of_service(service.id)) {
+    const state::Ref<Node> node = tables.node(task->node_id);
+    if (!node || !is_serving(task->status) ||
+        backends.cluster.liveness(node->id) == NodeState::kDown)
+      continue;
+    if (node->data_ip() == holder_ip || node->address.ip == holder_ip ||
+        std::ranges::count(node->description.own_addresses, holder_ip) > 0)
+      return {};
+    if (backends.system.now() - task->status.timestamp > kMaxFollowDelay)
+      names.insert(node->description.hostname);
+  }
+  return names;
+}
+
+// A release that has failed halfway can leave the label on two services.
+std::string follow_error(const Backends& backends, const std::string& holder_ip) {
+  // Without a leader, the tables do not say where the tasks are.
+  if (backends.cluster.tables() == nullptr || !backends.membership.status().leader) return {};
+  state::Ref<Service> followed;
+  for (const auto& [id, service] : backends.cluster.tables()->rows<Service>()) {
+    if (!service->spec.labels.contains(kFollowLabel)) continue;
+    if (service->rollout) return {};
+    if (followed)
+      return "the floating address cannot follow both " + followed->spec.name + " and " +
+             service->spec.name + "; remove the label " + kFollowLabel + " from one of them";
+    followed = service;
+  }
+  if (!followed || holder_ip.empty()) return {};
+  const std::set<std::string> names = nodes_without_address(backends, *followed, holder_ip);
+  if (names.empty()) return {};
+  return "the floating address is at " + holder_ip + ", but service " + followed->spec.name +
+         " runs on " + *names.begin() +
+         ", which is in another subnet or has a problem with its network; run `edgeswarm doctor` "
+         "there, or give the service a constraint";
 }
 
 }  // namespace
@@ -70,7 +115,8 @@ std::string overlap_on_failed_paths(const state::Tables& tables, const Node& nod
 }
 
 std::string floating_address_error(const Backends& backends, const FloatingStatus& status) {
-  if (status.is_on_lan || !status.error.empty()) return status.error;
+  if (!status.error.empty()) return status.error;
+  if (status.is_on_lan) return follow_error(backends, status.holder_ip);
   const Result<FloatingAddress> address = parse_floating_address(status.address);
   if (!address.ok() || backends.cluster.tables() == nullptr) return {};
   const auto can_hold = [&](const NamedLans& one) { return one.lans.contains(address->ip); };

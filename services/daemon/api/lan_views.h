@@ -17,7 +17,8 @@ std::vector<schema::NetworkOverlap> network_overlaps(const Backends& backends);
 // that failure. Returns an empty text if there is none.
 std::string overlap_on_failed_paths(const state::Tables& tables, const Node& node);
 
-// Returns the error of `status` or, on a manager, that no node can hold the address.
+// Returns the error of `status` or, on a manager, that no node can hold the address, or that it is
+// not with the service that it should follow.
 std::string floating_address_error(const Backends& backends, const FloatingStatus& status);
 
 }  // namespace es::daemon::api

@@ -157,8 +157,7 @@ class Member final : private driver::Host {
        [this] { return other_live_nodes(); },
        [this] { return node().leads() ? NodeId() : node().leader().value_or(NodeId()); },
        [this] { return recorder_.history(); }}};
-  dataplane::FloatingLink floating_link_{
-      ports_.loop, [this](uint32_t ip) { ports_.runtime.network().set_handed_over(ip); }};
+  dataplane::FloatingLink floating_link_{ports_.loop, ports_.runtime.network()};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {
                            if (!node().has_left())

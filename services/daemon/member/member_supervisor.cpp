@@ -52,6 +52,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   }
   runtime::ContainerRuntime* const runtime = node_.containers.runtime();
   runtime->network().set_handed_over(0);  // an earlier membership may have ended in a handover
+  runtime->network().set_floating_source({});
   MemberPorts member_ports{
       node_.loop,
       node_.data.store(),
