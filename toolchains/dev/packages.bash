@@ -128,6 +128,13 @@ fetch_dnsmasq() {
   fetch_packages "$EDGESWARM_CACHE/dnsmasq" dnsmasq-base "${libraries[@]}"
 }
 
+# The servers and the clients of tests/e2e/network/test_followed_service.py.
+fetch_protocol_programs() {
+  fetch_packages "$EDGESWARM_CACHE/wireguard" wireguard-go wireguard-tools || return
+  [[ -x $EDGESWARM_CACHE/video/bin/mediamtx ]] ||
+    { command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/video" -c conda-forge mediamtx=1.17.1 ffmpeg; }
+}
+
 # Podman, the other engine of a laptop, and the libraries for it that this machine lacks. Installed, it would add units to systemd.
 fetch_podman() {
   local libraries
@@ -214,6 +221,7 @@ fetch_e2e_tools() {
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_dnsmasq || warn "cannot fetch dnsmasq"
+  fetch_protocol_programs || warn "cannot fetch WireGuard, MediaMTX and ffmpeg"
   fetch_chrony || warn "cannot fetch chrony"
   # shellcheck disable=SC2046 # the name of a package
   fetch_packages "$EDGESWARM_CACHE/bindfs" bindfs $(apt-cache depends bindfs | awk '/Depends: libfuse/ { print $2 }') || warn "cannot fetch bindfs"

@@ -1,5 +1,7 @@
 #include "platform/linux/dataplane/balancer.h"
 
+#include <netinet/in.h>
+
 #include <algorithm>
 #include <iterator>
 #include <variant>
@@ -37,7 +39,7 @@ std::string target_key(const std::pair<IpAddress, PortKey>& target) {
 }  // namespace
 
 void Balancer::Frontend::add(const NetworkAddress& task, uint16_t target_port) {
-  backends.push_back({task.address, target_port, task.ipv6_prefix != 0});
+  backends.push_back({task.address, target_port, task.ipv6_prefix != 0, task.address});
   if (task.ipv6_prefix != 0) ipv6_prefix = task.ipv6_prefix;  // all are in the same network
 }
 
@@ -58,7 +60,7 @@ std::string Balancer::Frontend::key(Family family) const {
 }
 
 bool Balancer::Frontend::accepts_udp() const {
-  return vip != 0 || port.first == PortProtocol::kUdp;
+  return vip != 0 ? !is_tcp_only : port.first == PortProtocol::kUdp;
 }
 
 bool Balancer::ServiceRules::has(Family family, const Hairpin& hairpin) const {
@@ -146,6 +148,7 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
   if (const wire::ServiceEntry* const service = names_.service(id)) {
     for (const wire::ServiceVip& service_vip : service->vips) add_vip(service_vip, tasks, rules);
     for (const PublishedPort& port : service->ports) add_port(port, id, tasks, rules);
+    add_own_ingress_addresses(*service, rules);
     rules.targets = targets_of(*service);
   }
   for (const wire::Endpoint* task : names_.tasks_of(id)) {  // each is the only one behind its ports
@@ -158,6 +161,30 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
   return rules;
 }
 
+// A program may listen only at the address of its host name, which is the first one of its task. Only the
+// task's own node is sure to have a route to that. UDP keeps the ingress address, because most of its
+// servers reply from there, whichever address was asked.
+uint32_t Balancer::tcp_address_of(const wire::Endpoint& task, const NetworkAddress& ingress) const {
+  return task.node == self_ ? task.addresses.front().address : ingress.address;
+}
+
+// Leads the TCP connections that other nodes pass on to tcp_address_of().
+void Balancer::add_own_ingress_addresses(const wire::ServiceEntry& service,
+                                         ServiceRules& rules) const {
+  if (std::ranges::count(service.ports, PortProtocol::kTcp, &PublishedPort::protocol) == 0) return;
+  for (const wire::Endpoint* task : names_.tasks_of(service.id)) {
+    const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
+    if (ingress == task->addresses.end()) continue;
+    const uint32_t address = tcp_address_of(*task, *ingress);
+    if (address == ingress->address) continue;
+    Frontend& frontend = rules.frontends.emplace_back();
+    frontend.chain = "to-" + ipv4_text(ingress->address);
+    frontend.vip = ingress->address;
+    frontend.is_tcp_only = true;
+    frontend.backends = {{address, 0, false, address}};
+  }
+}
+
 // Includes tasks that start or stop, because other nodes learn of this earlier or later than this
 // one. Also includes ports that this node cannot publish itself.
 std::vector<Balancer::Target> Balancer::targets_of(const wire::ServiceEntry& service) const {
@@ -168,6 +195,10 @@ std::vector<Balancer::Target> Balancer::targets_of(const wire::ServiceEntry& ser
     for (const IpAddress& address : addresses_of(*ingress)) {
       for (const PublishedPort& port : service.ports)
         targets.emplace(address, PortKey(port.protocol, port.target));
+    }
+    for (const PublishedPort& port : service.ports) {
+      if (port.protocol == PortProtocol::kTcp)
+        targets.emplace(tcp_address_of(*task, *ingress), PortKey(port.protocol, port.target));
     }
   }
   return {targets.begin(), targets.end()};
@@ -215,8 +246,12 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
     const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
     if (ingress == task->addresses.end()) continue;
     frontend.add(*ingress, static_cast<uint16_t>(port.target));
-    for (const NetworkAddress& own : task->addresses)
+    uint32_t& ipv4_address = frontend.backends.back().ipv4_address;
+    if (port.protocol == PortProtocol::kTcp) ipv4_address = tcp_address_of(*task, *ingress);
+    for (const NetworkAddress& own : task->addresses) {
       rules.hairpins.emplace_back(own.address, ingress->address);
+      rules.hairpins.emplace_back(own.address, ipv4_address);
+    }
   }
   frontend.backends.shrink_to_fit();
   reserved_.set_backends(frontend.port, !frontend.backends.empty(), frontend.has(Family::kIpv6));
@@ -296,6 +331,7 @@ void Balancer::replace_rule(const Frontend& frontend, Family family,
     const nft::AnonymousMap backends = add_backends(frontend, family, messages);
     nft::Rule rule(family, frontend.chain);
     if (!frontend.host_ranges.empty()) rule.daddr(frontend.host_ranges[i]);
+    if (frontend.is_tcp_only) rule.l4proto(IPPROTO_TCP);
     if (backends.has_ports)
       rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
     messages.push_back(rule.dnat_round_robin(backends).take());
@@ -309,7 +345,8 @@ nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family
   Hash64 digest;
   for (const Backend& backend : frontend.backends) {
     if (family == Family::kIpv6 && !backend.has_ipv6) continue;
-    backends.push_back(ip_address(family, backend.address, frontend.ipv6_prefix).bytes() +
+    const uint32_t address = family == Family::kIpv6 ? backend.address : backend.ipv4_address;
+    backends.push_back(ip_address(family, address, frontend.ipv6_prefix).bytes() +
                        (has_ports ? nft::port_bytes(backend.port) : std::string()));
     digest.add(backends.back());
   }

@@ -17,6 +17,7 @@
 #include "core/dns/name_table.h"
 #include "core/wire/network.h"
 #include "platform/linux/dataplane/conntrack.h"
+#include "platform/linux/dataplane/floating_source.h"
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
@@ -32,7 +33,7 @@ constexpr const char* kLocalhostPortMap = "ports_at_localhost";
 // Hairpin connections, whose backend is the client itself: pairs of source and backend address.
 constexpr const char* kHairpinSet = "echoes";  // nft::kAddressPairs
 // Where other nodes may pass connections to published ports on to: the target ports, at the ingress
-// addresses of this node's tasks.
+// addresses of this node's tasks, and at those to which this node translates them.
 constexpr const char* kTargetPortSet = "target_ports";  // nft::kAddressesAndPorts
 // Counts UDP flows that were sent to a backend.
 constexpr const char* kUdpCounter = "datagrams";
@@ -71,11 +72,19 @@ class Balancer {
   std::vector<std::string> take_newly_refused_ports();
   void retry();
 
+  // The reverse of a published port. Its rules are the firewall's.
+  void set_floating_source(FloatingSource source) { floating_ = std::move(source); }
+  const FloatingSource& floating_source() const { return floating_; }
+  std::set<PortTranslation> floating_ports() const {
+    return translations_for(floating_, names_, self_);
+  }
+
  private:
   struct Backend {
     uint32_t address;
     uint16_t port;  // 0: that of the packet
     bool has_ipv6;
+    uint32_t ipv4_address;  // `address`, or another one of the same task
     bool operator==(const Backend&) const = default;
   };
   // A VIP or a published port. It has one chain for each family.
@@ -88,6 +97,7 @@ class Balancer {
     bool is_at_localhost = false;
     bool keeps_source = false;
     bool is_static_source = false;
+    bool is_tcp_only = false;         // for a VIP
     std::vector<Subnet> host_ranges;  // these addresses of the node; empty: all
 
     void add(const NetworkAddress& task, uint16_t target_port);
@@ -116,6 +126,8 @@ class Balancer {
                       const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void add_port(const PublishedPort& port, ServiceId service,
                 const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
+  void add_own_ingress_addresses(const wire::ServiceEntry& service, ServiceRules& rules) const;
+  uint32_t tcp_address_of(const wire::Endpoint& task, const NetworkAddress& ingress) const;
   std::vector<Target> targets_of(const wire::ServiceEntry& service) const;
   void release_ports(ServiceId id);
   void remove_old(const ServiceRules& before, const ServiceRules& after,
@@ -131,6 +143,7 @@ class Balancer {
 
   const dns::NameTable& names_;
   NodeId self_;
+  FloatingSource floating_;
   ReservedPorts reserved_;
   std::set<ServiceId> changed_;
   ConntrackFilter stale_;

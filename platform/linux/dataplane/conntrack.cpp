@@ -28,7 +28,8 @@ uint8_t family_of_tuple(std::string_view tuple) {
 template <class Fill>
 void change_entries(NetlinkSocket& socket, const ConntrackFilter& stale, uint16_t type, Fill fill) {
   if (stale.backends.empty() && stale.ports.empty() && stale.unreplied.empty() &&
-      stale.tasks.empty() && stale.clients.empty() && stale.static_sources.empty())
+      stale.tasks.empty() && stale.clients.empty() && stale.static_sources.empty() &&
+      stale.task_ports.empty())
     return;
   std::vector<std::string> entries;  // a whole dump may have many megabytes
   const auto find = [&](std::string_view replies) {

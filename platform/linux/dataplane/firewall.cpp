@@ -289,6 +289,17 @@ void add_link_local_snat(const Table& table, const Chain& chain) {
   }
 }
 
+// Only the first packet of a flow comes here, so an answer to a client keeps the address that it has asked.
+void add_floating_snat(const Table& table, const Chain& chain) {
+  if (table.family != Family::kIpv4) return;
+  const FloatingSource& source = table.rules.floating;
+  for (const PortTranslation& port : table.rules.floating_ports) {
+    nft::Rule rule = chain.rule().saddr(Subnet{port.task, 32}).l4proto(IPPROTO_UDP);
+    rule.sport(port.target).ct_mark_any(kFromTaskMark).oifname(source.device + '\0');
+    chain.add(rule.snat(source.address, port.published));
+  }
+}
+
 void add_static_snat(const Table& table, const Chain& chain) {
   for (const StaticSource& source : table.static_sources()) {
     const Subnet own{source.own.address, 32};
@@ -314,6 +325,7 @@ void add_snat(const Table& table) {
   const Chain chain =
       table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSrcNatPriority});
   chain.add(chain.rule().ct_status_dnat().l4proto(IPPROTO_UDP).counter_name(kUdpCounter));
+  add_floating_snat(table, chain);
   add_link_local_snat(table, chain);
   chain.add(chain.rule().ct_mark_any(kFromTaskMark).masquerade());
   chain.add(chain.rule().saddr(table.loopback()).ct_mark_any(kPublishedMark).masquerade());

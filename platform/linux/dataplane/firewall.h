@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "platform/linux/dataplane/floating_source.h"
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
@@ -49,6 +50,8 @@ struct FirewallSpec {
   std::map<Family, std::set<std::string>> forwards_only_tasks;
   UnleasedAddresses unleased;
   uint32_t handed_over = 0;  // the floating address, while it is routed to its next holder
+  FloatingSource floating;
+  std::set<PortTranslation> floating_ports;
 
   bool operator==(const FirewallSpec&) const = default;
 };

@@ -40,10 +40,8 @@ Message floating_address_message(const ArpInterface& interface, uint32_t ip, Dur
 
 }  // namespace
 
-FloatingLink::FloatingLink(loop::Loop& loop, std::function<void(uint32_t)> set_handed_over)
-    : loop_(loop),
-      set_handed_over_(std::move(set_handed_over)),
-      handover_end_(loop, [this] { set_handed_over_(0); }) {}
+FloatingLink::FloatingLink(loop::Loop& loop, TaskNetwork& tasks)
+    : loop_(loop), tasks_(tasks), handover_end_(loop, [this] { tasks_.set_handed_over(0); }) {}
 
 void FloatingLink::watch(uint32_t floating_ip, Listener& listener) {
   close();
@@ -107,7 +105,7 @@ Status FloatingLink::change_address(Duration lifetime) {
 void FloatingLink::assign(Duration lifetime) {
   if (!socket_) return;
   if (lifetime == Duration()) {
-    set_handed_over_(ip_);  // first, so that no packet is dropped in between
+    tasks_.set_handed_over(ip_);  // first, so that no packet is dropped in between
     handover_end_.after(seconds(2));
   }
   const Status assigned = change_address(lifetime);
@@ -116,6 +114,12 @@ void FloatingLink::assign(Duration lifetime) {
   interface_ = {};
   has_failed_ = true;
   listener_->on_lan_changed({0, assigned.error().message});
+}
+
+void FloatingLink::send_from_address(ServiceId service) {
+  tasks_.set_floating_source(service.empty() || !socket_
+                                 ? FloatingSource()
+                                 : FloatingSource{ip_, interface_.name, service});
 }
 
 }  // namespace es::dataplane

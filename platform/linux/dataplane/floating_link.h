@@ -5,25 +5,26 @@
 #include <linux/netlink.h>
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 #include "core/ports/lan.h"
 #include "platform/linux/dataplane/arp_socket.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
+#include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/loop/timer.h"
 
 namespace es::dataplane {
 
 class FloatingLink final : public ports::Lan {
  public:
-  // `set_handed_over`: see TaskNetwork::set_handed_over().
-  FloatingLink(loop::Loop& loop, std::function<void(uint32_t)> set_handed_over);
+  // Both must outlive this object.
+  FloatingLink(loop::Loop& loop, TaskNetwork& tasks);
 
   void watch(uint32_t floating_ip, Listener& listener) override;
   void broadcast(ArpPacket packet) override;
   void ask_neighbours(ports::Neighbours whom) override;
   void assign(Duration lifetime) override;
+  void send_from_address(ServiceId service) override;
 
   // Looks for the interface again. Call it when interfaces or addresses have changed, and now and
   // then to recover from an error.
@@ -35,7 +36,7 @@ class FloatingLink final : public ports::Lan {
   Status change_address(Duration lifetime);
 
   loop::Loop& loop_;
-  const std::function<void(uint32_t)> set_handed_over_;
+  TaskNetwork& tasks_;
   loop::Timer handover_end_;
   Listener* listener_ = nullptr;
   uint32_t ip_ = 0;

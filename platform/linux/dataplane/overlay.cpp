@@ -323,6 +323,11 @@ void Overlay::add_static_sources(const wire::ServiceEntry& service, FirewallSpec
   }
 }
 
+// The tunnel may use a VPN, whose MTU is below that of the LAN.
+uint32_t Overlay::link_mtu() const {
+  return device_ == 0 ? kDefaultMtu : std::max(kDefaultMtu, mtu_ + kVxlanOverheadBytes);
+}
+
 uint32_t Overlay::mtu_of(NetworkId network) const {
   const auto range = ranges_.find(network);
   if (range == ranges_.end()) return mtu_;

@@ -56,6 +56,8 @@ class Overlay {
   FirewallSpec rules() const;
   // The MTU of the overlay, in bytes: the largest packet that reaches other nodes unfragmented.
   uint32_t mtu() const { return mtu_; }
+  // Returns the largest packet that a device on the LAN may send to a task, in bytes.
+  uint32_t link_mtu() const;
   // Returns the MTU of `network` in bytes: the overlay's (less WireGuard's overhead if encrypted),
   // or its MTU option if that is lower.
   uint32_t mtu_of(NetworkId network) const;
@@ -90,7 +92,7 @@ class Overlay {
   EncryptedTunnel encrypted_;
   std::set<ServiceId> static_source_services_;  // see wire::ServiceVip::is_source
   std::set<ServiceId> keep_source_services_;    // with source=keep
-  bool has_return_rules_ = true;                // perhaps of an earlier daemon
+  bool has_return_rules_ = true;  // perhaps of an earlier daemon
 
   uint32_t return_priority_ = 0;  // of those rules; 0: not chosen yet
 

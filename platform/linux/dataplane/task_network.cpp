@@ -124,10 +124,11 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
                                      overlay_.mtu_of(one.network)));
       }
     }
-    messages.push_back(add_default_route(device, gateway, default_source));
+    // The client of a published port may be behind the tunnel, so TCP must keep its segments small.
+    messages.push_back(add_default_route(device, gateway, default_source, overlay_.mtu()));
     // The gateway has published ports, too.
     if (gateway.family == Family::kIpv4)
-      messages.push_back(add_route(device, gateway, default_source));
+      messages.push_back(add_route(device, gateway, default_source, overlay_.mtu()));
   }
   ES_CHECK(change_routes(std::move(messages), "cannot set up the network of the task"));
   return redirect_dns_port();
@@ -174,12 +175,19 @@ FirewallSpec TaskNetwork::wanted_rules() {
   rules.forwards_only_tasks = forwarding_.devices_of_others();
   rules.unleased = unleased_.current();
   rules.handed_over = forwarding_.handed_over();
+  rules.floating = balancer_.floating_source();
+  rules.floating_ports = balancer_.floating_ports();
   return rules;
 }
 
 void TaskNetwork::set_handed_over(uint32_t floating_ip) {
   if (floating_ip == forwarding_.handed_over()) return;
   forwarding_.set_handed_over(floating_ip);
+  if (installed_ && has_state_) reconcile_or_log();
+}
+
+void TaskNetwork::set_floating_source(FloatingSource source) {
+  balancer_.set_floating_source(std::move(source));
   if (installed_ && has_state_) reconcile_or_log();
 }
 
@@ -214,7 +222,9 @@ Status TaskNetwork::install_all() {
     static_addresses.emplace(source.address, source.local_task);
   task_routes_.set_static_addresses(std::move(static_addresses));
   if (has_state_) ES_CHECK(install_routes());
-  return forwarding_.start();
+  // After a restart, it is not yet known whether tasks still need what the earlier daemon has enabled.
+  return forwarding_.start(names_.names().has_ipv6_tasks() ||
+                           (!has_state_ && forwarding_.owns_ipv6()));
 }
 
 Status TaskNetwork::install_rules() {
@@ -230,8 +240,10 @@ Status TaskNetwork::install_rules() {
   std::vector<Message> changes = balancer_.changes();
   if (has_table) change_firewall(*installed_, rules, changes);
   if (has_table && changes.empty()) return {};
-  installed_.reset();  // in case of an error
   ConntrackFilter stale = balancer_.take_stale();
+  stale.task_ports = changed_ports(
+      has_table ? installed_->floating_ports : std::set<PortTranslation>(), rules.floating_ports);
+  installed_.reset();  // in case of an error
   if (!has_table || !stale.backends.empty())
     has_udp_flows_ =
         has_udp_flows_ || std::ranges::any_of(families(has_ipv6_), [this](Family family) {
@@ -318,7 +330,7 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
     ES_CHECK(os::make_directories(directory_, 0711));
     ES_TRY(const NetworkNamespace netns, NetworkNamespace::create(path));
     ES_CHECK(reconcile());
-    ES_CHECK(change_routes(create_veth({overlay_.mtu(), device, kGatewayMac, kInner,
+    ES_CHECK(change_routes(create_veth({overlay_.link_mtu(), device, kGatewayMac, kInner,
                                         mac_of(addresses.front().address), netns.descriptor()}),
                            "cannot create the network device of the task"));
     ES_CHECK(netns.run([&] { return set_up_inside(addresses); }));

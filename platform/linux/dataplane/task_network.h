@@ -69,6 +69,8 @@ class TaskNetwork {
   std::optional<ProbePlan> plan_probe(const std::vector<NodeId>& nodes, bool all_have_tunnels);
   // Lets the node route packets for this address, which it has just given up; 0 ends that.
   void set_handed_over(uint32_t floating_ip);
+  // Replaces the last one. The flows of the ports that this affects begin anew.
+  void set_floating_source(FloatingSource source);
   const dns::NameServer& name_server() const { return names_; }
   // Published ports that another program of this node uses, such as "8080/tcp"; at most
   // kMaxRefusedPorts.

@@ -1,6 +1,6 @@
 #pragma once
 // A VPN such as gluetun derives its firewall from what it would find on a bridge of Docker. It admits the
-// subnets whose routes have no gateway, and only replies from the first address bypass its tunnel.
+// subnets whose routes have no gateway.
 
 #include <string>
 #include <vector>
@@ -10,7 +10,7 @@
 
 namespace es::dataplane {
 
-// Adds such routes, which no packet takes, and leads published TCP ports to the first address. Only for
+// Adds such routes, which no packet takes. Only for
 // IPv4. `namespace_path`: from TaskNetwork::create() with these addresses. Errors: kIo, kUnsupported.
 Status prepare_for_vpn(const std::string& namespace_path,
                        const std::vector<NetworkAddress>& addresses);

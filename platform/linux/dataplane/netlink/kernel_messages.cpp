@@ -49,6 +49,13 @@ uint16_t source_port_of(std::string_view tuple) {
   return ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT)));
 }
 
+bool has_end_in(std::string_view tuple, const std::set<std::pair<uint32_t, uint16_t>>& ends) {
+  const uint16_t destination_port =
+      ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT)));
+  return ends.contains({source_of(tuple), source_port_of(tuple)}) ||
+         ends.contains({ipv4_destination_of(tuple), destination_port});
+}
+
 // A multipath route has a device for each next hop.
 bool has_output_device(std::string_view route, int device) {
   for (std::string_view hops = attribute(route, RTA_MULTIPATH); !hops.empty();) {
@@ -239,9 +246,10 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
     const std::string_view original = attribute(entry->attributes, CTA_TUPLE_ORIG);
     if (stale.tasks.contains(source_of(reply)) || stale.clients.contains(source_of(original)) ||
         (!has_reply && stale.unreplied.contains(source_of(reply))) ||
-        (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
-                           stale.static_sources.contains(ipv4_destination_of(reply)) ||
-                           stale.ports.contains(source_port_of(reply)))))
+        (is_udp(reply) &&
+         (stale.backends.contains(source_of(reply)) ||
+          stale.static_sources.contains(ipv4_destination_of(reply)) ||
+          stale.ports.contains(source_port_of(reply)) || has_end_in(original, stale.task_ports))))
       found.emplace_back(original);
   }
   return found;

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "platform/linux/dataplane/ip_address.h"
@@ -77,6 +78,8 @@ struct ConntrackFilter {
   std::set<uint32_t> tasks = {};           // all flows to these tasks
   std::set<uint32_t> clients = {};         // all flows from these tasks
   std::set<uint32_t> static_sources = {};  // UDP flows whose source was translated to these
+  // UDP flows from or to these addresses and ports of tasks, before any translation on this node.
+  std::set<std::pair<uint32_t, uint16_t>> task_ports = {};
 };
 
 // Returns the original tuple (CTA_TUPLE_ORIG) of each matching entry in a conntrack dump.

@@ -370,6 +370,20 @@ Rule& Rule::dnat_round_robin(const AnonymousMap& backends) {
 Rule& Rule::snat(const IpAddress& address) { return nat(NFT_NAT_SNAT, address); }
 Rule& Rule::dnat(const IpAddress& address) { return nat(NFT_NAT_DNAT, address); }
 
+Rule& Rule::snat(const IpAddress& address, uint16_t port) {
+  const uint16_t wanted = htons(port);
+  return immediate(address.bytes())
+      .add("immediate",
+           [&] {
+             add_u32(message_, NFTA_IMMEDIATE_DREG, after_address());
+             add_data(message_, NFTA_IMMEDIATE_DATA, bytes_of(wanted));
+           })
+      .add("nat", {{NFTA_NAT_TYPE, NFT_NAT_SNAT},
+                   {NFTA_NAT_FAMILY, static_cast<uint32_t>(family_)},
+                   {NFTA_NAT_REG_ADDR_MIN, kRegister},
+                   {NFTA_NAT_REG_PROTO_MIN, after_address()}});
+}
+
 Rule& Rule::nat(uint32_t type, const IpAddress& address) {
   return immediate(address.bytes())
       .add("nat", {{NFTA_NAT_TYPE, type},

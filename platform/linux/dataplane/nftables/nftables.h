@@ -107,6 +107,8 @@ class Rule {
   Rule& drop();
   Rule& masquerade();
   Rule& snat(const IpAddress& address);  // snat to ADDRESS
+  // snat to ADDRESS:PORT. Pre: l4proto().
+  Rule& snat(const IpAddress& address, uint16_t port);
   Rule& dnat(const IpAddress& address);  // dnat to ADDRESS
 
   // Finishes the message. A digest of the rule is stored as its user data, for comparisons
