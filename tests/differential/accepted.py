@@ -52,6 +52,13 @@ ROWS = (
     Row(r"address container:SERVICE: own address \| other",
         "A `container_name` resolves to the virtual address of its service, so a check that a client's reverse name leads back fails.",
         "A proxy resolves the name once, and the address of a task changes at each restart."),
+    Row(r"multicast between tasks: arrives \| is lost",
+        "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
+        "[the host's network, or a list of peers](guide/networks.md#multicast-and-ros-2).",
+        "The networks are routed between the boards, and have no common link."),
+    Row(r"datagram that fills a frame through another board: arrives \| is lost",
+        "A datagram of more than 1,422 bytes that must not be fragmented reaches only a task on [the board that it was sent to]"
+        "(guide/networks.md#large-datagrams).", "The tunnel between the boards needs 50 bytes of each packet."),
     Row(r"oom_score_adj: -?\d+ \| 500",
         "`oom_score_adj` is 500 by default.", "When memory runs out, the kernel must end a task, and not the system.",
         lambda one: "oom_score_adj" not in one.keys),
@@ -115,6 +122,10 @@ ROWS = (
         "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing. "
         "`always` and `unless-stopped` mean the same.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose", "pull_policy"}),
+    Row(r"process after edit keys: new \| same",
+        "To add or remove `network_mode: bridge` restarts nothing.", "The service is in the default network of its stack either way.",
+        lambda one: edited_keys(one) == {"network_mode"}
+        and any(is_bridged(step["document"]["services"][one.service]) for step in one.day[-2:])),
     Row(r"process after .*: (new \| same|same \| new)|(image|content /mnt/(schema|seeded)) after .*: version N \| version N",
         "`pull_policy: always` updates only its own service and its steps. Compose also updates the others that name the same image.",
         "A deploy [changes what was asked](releases.md#what-changes), and the others may have data. `--pull` updates all.",

@@ -4,6 +4,7 @@ import dataclasses
 import pathlib
 import re
 import socket
+import subprocess
 import tarfile
 import threading
 import time
@@ -15,8 +16,8 @@ from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 from .accepted import row_for
 from .machines import Engine, PrivateBoard
-from .observations import INTERNET_CLIENT, observe
-from .projects import SERVICES
+from .observations import observe
+from .projects import INTERNET_CLIENT, SERVICES
 from .sides import Compose, Edgeswarm
 
 PATIENCE_S = 4  # A new difference must last this long, because names and routes take a moment to reach the other board.
@@ -91,6 +92,8 @@ class Comparison:
         self._lab, self._is_control, self._played = lab, is_control, 0
         self._registry = Registry(lab, is_private=False)
         self._busybox = busybox_layer(lab)
+        self._datagrams = pathlib.Path(lab.directory, "datagrams")
+        subprocess.run(["gcc", "-static", "-s", "-o", self._datagrams, pathlib.Path(__file__).with_name("datagrams.c")], check=True)
         self.used_rows = set()
         lab.lan.machine.run("ip", "address", "add", INTERNET_CLIENT, "dev", "lo")
         server = lab.lan.machine.in_network(lambda: socket.socket(type=socket.SOCK_DGRAM))
@@ -112,6 +115,7 @@ class Comparison:
 
     def _push(self, project, version):
         layer = tar_of([member("bin/program", data=pathlib.Path(__file__).with_name("program.sh").read_bytes(), mode=0o755),
+                        member("bin/datagrams", data=self._datagrams.read_bytes(), mode=0o755),
                         *(member(name, tarfile.DIRTYPE, mode=0o755) for name in ("www", "www/cgi-bin", "mnt")),
                         *(member(name, tarfile.DIRTYPE, mode=0o777) for name in ("layer", "mnt/seeded")),
                         member("www/cgi-bin/peer", data=PEER_SCRIPT, mode=0o755),

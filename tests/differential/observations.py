@@ -6,9 +6,9 @@ import re
 
 from lib.waiting import TIMEOUT_SCALE
 
-from .projects import GUEST, SERVICES, STATIC_PREFIX
+from .projects import GUEST, INTERNET_CLIENT, SERVICES, STATIC_PREFIX
+from .udp_peers import seen_by_udp_peers
 
-INTERNET_CLIENT = "203.0.113.9"
 LABELS = ("own.zone", "own.file", "com.docker.compose.project", "com.docker.compose.service")
 
 
@@ -22,7 +22,8 @@ def observe(side, step):
     for container in containers:
         name = container.service
         for aspect, value in (*seen_by_program(side, name, container, services, targets), *seen_in_api(side, name, container, services),
-                              *seen_at_ports(side, name, services.get(name, {}))):
+                              *seen_at_ports(side, name, services.get(name, {})),
+                              *seen_by_udp_peers(side, name, container, services.get(name, {}))):
             seen[name, aspect].add(anonymous(side, value))
     namespaces = {name: seen.pop((name, "namespace"), None) for name in SERVICES}
     for name in running:

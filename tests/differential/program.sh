@@ -1,17 +1,22 @@
 #!/bin/sh
-# The program of each drawn service: program serve SERVICE NUMBER. It answers HTTP at port 800NUMBER, and runs the other
-# functions for the test at port 900NUMBER. They run as its children, so they see what it sees, unlike a command of `exec`.
+# The program of each drawn service: program serve SERVICE NUMBER. It answers HTTP at port 800NUMBER, with BIND=hostname only at
+# that address, and UDP at port 700NUMBER. It runs the other functions for the test at port 900NUMBER. They run as its children, so
+# they see what it sees, unlike a command of `exec`.
 
 serve() {
   read -r PROBE_START </proc/sys/kernel/random/uuid
   PROBE_TERMINAL=no
   [ ! -t 1 ] || PROBE_TERMINAL=yes
   export PROBE_START PROBE_TERMINAL PROBE_SERVICE="$1" PROBE_PID=$$ PROBE_ARGUMENTS="$*"
-  trap 'kill $web $control; exit 0' TERM USR1
-  trap 'kill $web $control; exit 1' USR2
-  httpd -f -p "0.0.0.0:800$2" -h /www &
+  trap 'kill $web $control $PROBE_DATAGRAMS; exit 0' TERM USR1
+  trap 'kill $web $control $PROBE_DATAGRAMS; exit 1' USR2
+  datagrams "700$2" 203.0.113.9 "750$2" &
+  export PROBE_DATAGRAMS=$!
+  address=
+  [ "${BIND:-}" != hostname ] || address=$(hostname -i)
+  httpd -f -p "${address:-0.0.0.0}:800$2" -h /www &
   web=$!
-  until nc 127.0.0.1 "800$2" </dev/null; do sleep 0.05; done
+  until nc "${address:-127.0.0.1}" "800$2" </dev/null; do sleep 0.05; done
   nc -ll -p "900$2" -e /bin/program obey &
   control=$!
   wait
@@ -45,6 +50,8 @@ look() {
   echo "hostname=$(hostname)"
   echo "namespace=$(readlink /proc/self/ns/net)"
   echo "addresses=$(ip -o -4 address | awk -F '[ /]+' '{ printf "%s ", $4 }')"
+  echo "interface MTU=$(cat /sys/class/net/eth0/mtu)"
+  echo "interface broadcast=$(ip -o -4 address show dev eth0 | awk '{ print $5 == "brd" ? "set" : "none" }' | sort -u | xargs)"
   echo "open files=$(awk '/open files/ { print $4, $5 }' /proc/self/limits)"
   echo "oom_score_adj=$(cat /proc/self/oom_score_adj)"
   echo "somaxconn=$(cat /proc/sys/net/core/somaxconn)"

@@ -9,6 +9,7 @@ from hypothesis import strategies
 
 SERVICES = ("app", "db", "web")
 STATIC_PREFIX = "172.29.7.1"  # The number of the service follows.
+INTERNET_CLIENT = "203.0.113.9"  # also in program.sh
 GUEST = f"service:{SERVICES[0]}"  # This `network_mode` shares the network of the first service.
 EVENTS = ("deploy again", "edit keys", "edit files", "move tag", "pull", "crash", "finish", "stop and start", "stop container",
           "reboot", "power cut", "remove and deploy")
@@ -55,6 +56,7 @@ NAMES = (
 PORTS = (
     {"ports": ["810#:800#"]}, {"ports": ["127.0.0.1:820#:800#"]},
     {"ports": [{"published": "830#", "target": "800#", "mode": "host"}]}, {"expose": ["800#"]},
+    {"ports": ["700#:700#/udp"]}, {"ports": ["710#:700#/udp"]}, {"ports": ["810#:800#"], "environment": {"BIND": "hostname"}},
 )
 FILES = (
     {"volumes": ["@:/mnt/named"], "/volumes": {"@": {}}}, {"volumes": ["shared:/mnt/shared"], "/volumes": {"shared": {}}},
@@ -97,6 +99,9 @@ def conflicting_keys(name, service, first):
         yield "depends_on"
     if "network_mode" in service:
         yield from ("networks", "links")
+    # With several networks, it is open which address the host name has.
+    if "BIND" in service.get("environment", ()) and ("network_mode" in service or "networks" in service):
+        yield "environment"
     if "network_mode" in first:
         yield "links"
     if service.get("network_mode") == GUEST:

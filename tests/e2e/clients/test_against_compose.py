@@ -1,4 +1,4 @@
-"""Five fixed days of the differential test (docs/TESTING.md): Docker Compose and two boards must agree on each."""
+"""Six fixed days of the differential test (docs/TESTING.md): Docker Compose and two boards must agree on each."""
 import os
 
 import pytest
@@ -20,6 +20,8 @@ DAYS = {
     "shared network": ([[{"user": "1000"}, PUBLISHED], [{"network_mode": GUEST}], []], ["edit keys", "stop and start", "crash"]),
     "files": ([[DATA, MEMORY, {"env_file": ["app.env"]}], [{"scale": 2}, DATA]],
               ["edit files", "crash", "power cut", "remove and deploy"]),
+    "devices": ([[{"user": "1000"}, DATA, {"ports": ["700#:700#/udp"]}], [PUBLISHED, {"environment": {"BIND": "hostname"}}]],
+                ["edit keys", "crash"]),
     "finished service": ([[{"restart": "on-failure"}], []], ["finish", "deploy again", "finish", "stop and start", "stop container"]),
 }
 
