@@ -51,12 +51,13 @@ std::string unknown_setting(std::string_view key) {
     for (const Setting& setting : table) keys.emplace_back(setting.key);
   }
   // A key without its first word, such as "label", is too far from "engine-label" for a misspelling.
-  const auto ends_with_key = [&](const std::string& one) {
-    return one.ends_with("-" + std::string(key));
-  };
+  std::vector<std::string> longer_keys;
+  for (const std::string& one : keys) {
+    if (one.ends_with("-" + std::string(key))) longer_keys.push_back(one);
+  }
   std::optional<std::string> suggestion = closest_match(key, keys);
-  if (std::ranges::count_if(keys, ends_with_key) == 1)
-    suggestion = *std::ranges::find_if(keys, ends_with_key);
+  if (longer_keys.size() == 1 || longer_keys.size() == 2)
+    suggestion = joined_with(longer_keys, " or ");
   return "unknown key \"" + std::string(key) + "\"" +
          (suggestion ? "; did you mean " + *suggestion + "?" : "");
 }
