@@ -74,6 +74,9 @@ TEST_CASE("docs/labels.md lists each label") {
       {"security-opt", "as `--security-opt`"},
       {"managers", "as `--managers`"},
       {"floating-addr", "as `--floating-addr`"},
+      {"floating-addr.follow",
+       "`true`: the floating address [follows this "
+       "service](guide/networks.md#give-a-service-an-address-on-the-lan)"},
       {"network-mode", "as `network_mode` of Compose"},
       {"create-host-paths", "the sources of bind mounts that are created if they are missing"},
       {"schedule", "as `--schedule`; see [scheduled jobs](scheduled-jobs.md)"},
