@@ -59,6 +59,9 @@ ROWS = (
     Row(r"datagram that fills a frame through another board: arrives \| is lost",
         "A datagram of more than 1,422 bytes that must not be fragmented reaches only a task on [the board that it was sent to]"
         "(guide/networks.md#large-datagrams).", "The tunnel between the boards needs 50 bytes of each packet."),
+    Row(r"datagram of a greeted device: is lost \| arrives|source of a late datagram: another port \| where it was asked",
+        "A new task that sends first from its published UDP port keeps that port, and its device reaches it. With Docker, it may not.",
+        "A board forgets the flows of a task that it has removed, so they cannot occupy the port."),
     Row(r"oom_score_adj: -?\d+ \| 500",
         "`oom_score_adj` is 500 by default.", "When memory runs out, the kernel must end a task, and not the system.",
         lambda one: "oom_score_adj" not in one.keys),
@@ -88,6 +91,9 @@ ROWS = (
     Row(r"process after edit keys: same \| new",
         "An edit of an alias in `links` restarts its target.", "It becomes an alias of the target.",
         lambda one: one.service == "app" and ("link-app" in str(one.day[-2])) != ("link-app" in str(one.day[-1]))),
+    Row(r"process after edit (files|keys): new \| same",
+        "A service does not restart with a service that its `links` name.", "The alias leads to a virtual address, which stays.",
+        lambda one: "links" in one.keys and has_new_link_target(one)),
     Row(r"owner's network: shared \| lost",
         "If `network_mode` names a service that has the mode `none`, each of the two has its own `localhost`.",
         "Both get the mode `none`. To connect them without a way out, put the owner into an `internal` network.",
@@ -122,6 +128,9 @@ ROWS = (
         "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing. "
         "`always` and `unless-stopped` mean the same.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose", "pull_policy"}),
+    Row(r"process after edit keys: new \| same",
+        "New placement constraints restart nothing if the board meets them.", "The task already runs where it should.",
+        lambda one: "constraints" in edited_keys(one) and edited_keys(one) <= {"constraints", "ports", "expose", "pull_policy"}),
     Row(r"process after edit keys: new \| same",
         "To add or remove `network_mode: bridge` restarts nothing.", "The service is in the default network of its stack either way.",
         lambda one: edited_keys(one) == {"network_mode"}
@@ -193,6 +202,13 @@ def edited_keys(difference):
     old, new = ({**keys, "volumes": sorted(keys.get("volumes", ())), "restart": keys.get("restart", "").replace("unless-stopped", "always")}
                 for keys in (old, new))
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+
+
+def has_new_link_target(difference):
+    """Whether the last step has edited the variables or the keys of `app`, which all links name."""
+    before, now = difference.day[-2:]
+    app = now["document"]["services"]["app"]
+    return before["document"]["services"]["app"] != app or before["edition"] != now["edition"] and re.search(r"ZONE|app\.env", str(app))
 
 
 def has_ended(difference):
