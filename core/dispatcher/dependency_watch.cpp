@@ -82,6 +82,13 @@ bool delays_restarts(const state::Tables& tables, const Dependency& dependency) 
   return true;
 }
 
+// A failed release does not wait for a service that stays at its version, or that has no other
+// version and has never run.
+bool awaits_start(const Rollout& rollout, bool has_run) {
+  if (rollout.stage == RolloutStage::kKept) return false;
+  return rollout.stage != RolloutStage::kRolledBack || rollout.undo != UndoAction::kNone || has_run;
+}
+
 }  // namespace
 
 void DependencyWatch::on_event(const state::Event& event) {
@@ -176,9 +183,8 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
   const Labels& labels = task.spec->container.labels;
   const bool starts_again = has_spec_run(tables, task);
   const state::Ref<Service> own = tables.service(task.service_id);
-  // A service that stays at the version of a failed release has nobody waiting for its start.
   const bool is_in_release =
-      own && own->rollout && own->rollout->stage != RolloutStage::kKept && !own->job_status;
+      own && own->rollout && !own->job_status && awaits_start(*own->rollout, starts_again);
   const std::string owner(network_owner_of(labels));
   const auto [known, is_new] = reasons_.try_emplace(
       {label_value(labels, kDependsOnLabel), owner, starts_again, is_in_release});
