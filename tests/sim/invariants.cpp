@@ -38,6 +38,13 @@ std::string text_of(const Resources& resources) {
   return text;
 }
 
+// A board is more patient with a peer whose link was slow (core/gossip/round_trip.cpp).
+Duration max_liveness_lag(const Board& observer, const Board& peer) {
+  const auto& members = observer.node()->gossip().members();
+  const auto member = members.find(peer.id());
+  return kMaxLivenessLag + (member == members.end() ? Duration{} : member->second.extra_timeout);
+}
+
 }  // namespace
 
 bool is_taking_over(const state::Tables& tables, const Task& task) {
@@ -410,11 +417,10 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     if (board->is_up() && reported == NodeState::kDisconnected &&
         now - world.network.broke_at() < node::kSessionLateTimeout)
       continue;
-    // It is more patient with a board whose link was slow (core/gossip/round_trip.cpp).
-    const auto& members = leader->node()->gossip().members();
-    if (const auto member = members.find(board->id());
-        !board->is_up() && member != members.end() &&
-        now - board->changed_at() < kMaxLivenessLag + member->second.extra_timeout)
+    if (!board->is_up() && now - board->changed_at() < max_liveness_lag(*leader, *board)) continue;
+    // A board keeps its old session for that long if the leader has lost its power for a moment.
+    if (board->is_up() && reported == NodeState::kDisconnected &&
+        now - leader_since_ < max_liveness_lag(*board, *leader))
       continue;
     // The leader waits for boards after the site has started, and after its own link was gone.
     const Duration grace = ReschedulePolicy().startup_grace + seconds(1);
