@@ -130,6 +130,16 @@ TEST_CASE("the timer repairs a daemon that has been dead for three runs") {
   }
 }
 
+TEST_CASE("a stick does not wait for a newer file whose window is closed") {
+  UpdaterRig rig(SourceKind::kServer);
+  rig.bundle().window = "1-2";
+  rig.facts.sources.push_back(
+      {"stick", SourceKind::kStick, "", "", "a file", Bundle{.id = {1, "one"}}});
+  CHECK(rig.run().ok());
+  CHECK(rig.has_asked());
+  CHECK(rig.has(Stage::kPrepare));
+}
+
 TEST_CASE("outside the window, a URL is asked at each eighth run, and again after a failure") {
   UpdaterRig rig(SourceKind::kServer);
   rig.facts.card_window = std::optional(UpdateWindow::parse("1-2").value());
