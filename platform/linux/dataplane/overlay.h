@@ -92,7 +92,7 @@ class Overlay {
   EncryptedTunnel encrypted_;
   std::set<ServiceId> static_source_services_;  // see wire::ServiceVip::is_source
   std::set<ServiceId> keep_source_services_;    // with source=keep
-  bool has_return_rules_ = true;  // perhaps of an earlier daemon
+  bool has_return_rules_ = true;                // perhaps of an earlier daemon
 
   uint32_t return_priority_ = 0;  // of those rules; 0: not chosen yet
 

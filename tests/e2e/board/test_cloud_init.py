@@ -132,7 +132,8 @@ def test_edited_card(lab, laptop):
     wait_for("the cluster", lambda: board.get("/info")["Swarm"]["ControlAvailable"], 90)
     board.sh(f"echo '{guest}' >>/root/.ssh/authorized_keys")
     board.power_off()
-    settings = (board.boot / "edgeswarm.conf").read_text().replace(old, new) + "disk-label = BACKUP\nwifi-country = DE\nwifi-ssid = Café 1\n"
+    settings = (board.boot / "edgeswarm.conf").read_text().replace(old, new)
+    settings += "disk-label = BACKUP\nwifi-country = DE\nwifi-ssid = Café 1\n"
     password = " back\\slash;"
     boot_with(board, f'{settings}wifi-password = "{password}"\n')
     assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country DE"

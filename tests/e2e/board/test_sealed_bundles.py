@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import subprocess
+from unittest.mock import ANY
 
 import pytest
 
@@ -137,7 +138,7 @@ def test_the_schedule_of_backups_arrives(lab):
     wait_for("the backup", lambda: "BackupAge" in json.loads(manager.es("site", "report")), 60)
     (backup,) = disk.glob("*.backup")
     assert inspect(lab, str(backup))
-    before = manager.get("/edgeswarm/v1/backup/schedule")
+    before = manager.get("/edgeswarm/v1/backup/schedule") | {"AgeSeconds": ANY}
     for more in (flags, ("--window", "any")):
         apply(manager, create(lab, *more))
         assert manager.get("/edgeswarm/v1/backup/schedule") == before

@@ -50,7 +50,8 @@ def client(lab):
 
 
 def holders(lab):
-    return [board for board in lab.boards.values() if board.machine.is_on and f" {ADDRESS}/" in board.machine.run("ip", "-o", "addr").stdout]
+    return [board for board in lab.boards.values()
+            if board.machine.is_on and f" {ADDRESS}/" in board.machine.run("ip", "-o", "addr").stdout]
 
 
 def board_with_both(lab):
