@@ -26,11 +26,11 @@ def board(lab, preset):
 
 
 def test_init(board):
-    """init creates a cluster, and the idle manager has at most 8 MiB."""
+    """init creates a cluster, and the idle manager has at most 5 MiB. It is idle when it has unmapped the code of its start."""
     board.es("init")
-    pss_mib = board.pss_mib()
-    assert pss_mib <= 8
-    print(f"{pss_mib:.1f} MiB")
+    print(f"{board.pss_mib():.1f} MiB after init")
+    wait_for("an idle manager with at most 5 MiB", lambda: board.pss_mib() <= 5, 60)
+    print(f"{board.pss_mib():.1f} MiB when idle")
 
 
 def test_limits(board):
