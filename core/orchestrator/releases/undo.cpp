@@ -42,6 +42,8 @@ class ReleaseUndo {
         draft_.remove(old->id);
       undo(name, {});
     }
+    // Only now is it known which successors stay.
+    for (const std::string& name : names) remove_if_superseded(name);
     for (const ServiceSpec& spec : release_.services) remove_if_superseded(spec.name);
     if (release_.trial.state == TrialState::kFailed) {
       for (const PrunedService& pruned : std::exchange(release_.trial.pruned, {})) {
@@ -141,7 +143,7 @@ class ReleaseUndo {
                                });
   }
 
-  // The release may name a service again that a replaced release has stopped for its successor.
+  // The release may name or prune a service that a replaced release has stopped for its successor.
   void remove_if_superseded(const std::string& name) {
     const Ref<Service> service = draft_.service_by_name(name);
     if (!service || service->stopped_by != StoppedBy::kRelease ||
