@@ -49,17 +49,23 @@ bool has_mirror_for(const state::Tables& tables, NodeId node, const state::Image
   return false;
 }
 
+// The plan reads all services, but of each only its name and the templates of its tasks.
+bool has_same_templates(const Service& a, const Service& b) {
+  if (a.spec_version == b.spec_version) return true;
+  return a.spec.name == b.spec.name && a.spec.task == b.spec.task && a.previous_spec &&
+         b.previous_spec && a.previous_spec->task == b.previous_spec->task;
+}
+
 }  // namespace
 
 void ImageKeepers::on_event(const state::Event& event) {
   const auto* service = std::get_if<state::Altered<Service>>(&event);
   if (const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event))
     is_dirty_ = is_dirty_ || !copy->object().mirrors.empty();
-  is_dirty_ =
-      is_dirty_ || std::holds_alternative<state::Altered<Node>>(event) ||
-      std::holds_alternative<state::Altered<StackRelease>>(event) ||
-      (service != nullptr && (!service->before || !service->after ||
-                              service->before->spec_version != service->after->spec_version));
+  is_dirty_ = is_dirty_ || std::holds_alternative<state::Altered<Node>>(event) ||
+              std::holds_alternative<state::Altered<StackRelease>>(event) ||
+              (service != nullptr && (!service->before || !service->after ||
+                                      !has_same_templates(*service->before, *service->after)));
 }
 
 ImageRetention ImageKeepers::retention_of(NodeId node) const {
