@@ -94,9 +94,10 @@ cstdarg cstddef cstdint cstdio cstdlib cstring deque exception forward_list func
 list map memory new numeric optional queue ranges ratio set source_location span stack stdexcept string string_view tuple
 type_traits typeindex typeinfo unordered_map unordered_set utility valarray variant vector version""".split())
 
-# Only the thread pool and the store start threads.
+# Only the thread pool and the store start threads, and a job may start the stages of its pipeline.
 THREAD_START = r"\b(std::j?thread\b(?!::)|std::async\b|pthread_create\b|uv_thread_create\w*|uv_queue_work\b)"
-EXEMPT = {THREAD_START: ("platform/linux/loop/jobs.", "platform/linux/store/sqlite_store.")}
+EXEMPT = {THREAD_START: ("platform/linux/loop/jobs.", "platform/linux/store/sqlite_store.",
+                         "platform/linux/os/background_thread.")}
 
 # Words that are not allowed in code (except in comments and strings), where, and the reason or the
 # replacement.
