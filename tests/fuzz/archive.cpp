@@ -12,21 +12,12 @@
 #include "platform/linux/layers/archive_reader.h"
 #include "services/shared/images/archive_plan.h"
 #include "tests/fuzz/input.h"
+#include "tests/fuzz/scratch_directory.h"
 
 namespace {
 
 using namespace es;
 namespace fs = std::filesystem;
-
-// In memory, if /dev/shm exists.
-const std::string& scratch() {
-  static const std::string kScratch = [] {
-    std::string name = fs::exists("/dev/shm") ? "/dev/shm/es-fuzz-XXXXXX" : "/tmp/es-fuzz-XXXXXX";
-    ES_ASSERT(mkdtemp(name.data()) != nullptr);
-    return name;
-  }();
-  return kScratch;
-}
 
 class ChunkedSource final : public layers::ByteSource {
  public:
@@ -58,29 +49,23 @@ void check_devices(const std::string& directory) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  static const fuzz::ScratchDirectory scratch;
+  static const auto store = layers::LayerStore::open(scratch.path() + "/inside").value();
   fuzz::Input input(data, size);
   const size_t chunk_bytes = 1 + input.below(1'000);
   const std::string bytes = input.rest();
-  const std::string inside = scratch() + "/inside";
-  fs::create_directory(inside);
   layers::ArchiveLimits limits;
   limits.layer = {1 << 20, 200, 0};
   limits.max_files = 64;
-  int directories = 0;
   ChunkedSource source(bytes, chunk_bytes);
-  const auto contents = layers::read_archive(source, limits, [&]() -> Result<std::string> {
-    const std::string directory = inside + "/" + std::to_string(directories++);
-    fs::create_directory(directory);
-    return directory;
-  });
-  if (contents.ok()) {
+  if (const auto contents = layers::read_archive(source, store, limits); contents.ok()) {
     const auto planned = images::plan_images(*contents, Platform{"arm64", "linux", "v8"});
     ES_ASSERT(planned.ok() || !planned.error().message.empty());
+    check_devices(scratch.path());
   } else {
     ES_ASSERT(!contents.error().message.empty());
   }
-  check_devices(inside);
-  fs::remove_all(inside);
-  ES_ASSERT(fs::is_empty(scratch()));
+  ES_ASSERT(fs::is_empty(scratch.path() + "/inside/temporary") && fs::is_empty(store.packs_dir()));
+  ES_ASSERT(std::distance(fs::directory_iterator(scratch.path()), {}) == 1);
   return 0;
 }

@@ -4,12 +4,11 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include <cstdlib>
-#include <filesystem>
-
 #include "platform/linux/layers/delta_archive.h"
+#include "platform/linux/layers/layer_packer.h"
 #include "platform/linux/layers/tar_segmenter.h"
 #include "tests/fuzz/input.h"
+#include "tests/fuzz/scratch_directory.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 
 namespace {
@@ -20,26 +19,23 @@ using namespace es::layers;
 // Has one layer, whose file has 100 times the letter x.
 struct ScratchStore {
   ScratchStore() {
-    TemporaryDirectory temporary = store.make_temporary().value();
     StringSource tar(
         TarBuilder()
             .add({.name = "file", .uid = geteuid(), .gid = getegid()}, std::string(100, 'x'))
             .finish());
-    const auto layer = unpack_blob(tar, temporary.add_directory().value(), {1 << 20, 200, 0});
+    const auto layer = pack_blob(tar, store, store.begin_layer().value(), {1 << 20, 200, 0});
     ES_ASSERT(store.add_layer(layer.value()).ok());
     index = store.chunk_index();
   }
 
-  // In memory, if /dev/shm exists.
-  TemporaryDirectory directory =
-      TemporaryDirectory::make(std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp", {})
-          .value();
-  LayerStore store = LayerStore::open(directory.add_directory().value()).value();
+  fuzz::ScratchDirectory directory;
+  LayerStore store = LayerStore::open(directory.path()).value();
   std::shared_ptr<const ChunkIndex> index;
 };
 
 void check_frame(std::string_view frame, const ChunkIndex& index) {
-  const auto segment = decode_frame(frame, &index);
+  ChunkReader chunks(index);
+  const auto segment = decode_frame(frame, &chunks);
   ES_ASSERT(segment.ok() ? segment->bytes.size() <= kMaxSegmentBytes
                          : !segment.error().message.empty());
 }
@@ -49,17 +45,16 @@ void check_segments(const std::string& tar, const ChunkIndex& index) {
   auto segment = TarSegmenter(source).next_segment();
   if (!segment.ok() || !segment->is_last) return;
   const std::string omitted = index.select(chunk_list(*segment));
-  ES_ASSERT(decode_frame(encode_frame(std::move(*segment), omitted), &index)->bytes == tar);
+  ChunkReader chunks(index);
+  ES_ASSERT(decode_frame(encode_frame(std::move(*segment), omitted), &chunks)->bytes == tar);
 }
 
 void check_archive(const std::string& records, const LayerStore& store) {
-  TemporaryDirectory temporary = store.make_temporary().value();
   TextSource source(std::string(kDeltaMagic) + records, 11);
   ArchiveLimits limits;
   limits.layer = {1 << 20, 200, 0};
   limits.max_files = 64;
-  const auto contents =
-      read_whole_or_delta_archive(source, store, limits, [&] { return temporary.add_directory(); });
+  const auto contents = read_whole_or_delta_archive(source, store, limits);
   ES_ASSERT(contents.ok() || !contents.error().message.empty());
 }
 

@@ -5,9 +5,9 @@
 
 #include <filesystem>
 
-#include "platform/linux/layers/temporary_directory.h"
 #include "platform/linux/layers/tree_extractor.h"
 #include "tests/fuzz/input.h"
+#include "tests/fuzz/scratch_directory.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -15,9 +15,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace es::layers;
   fuzz::Input input(data, size);
   const uint8_t options = input.byte();
-  auto scratch =
-      TemporaryDirectory::make(std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp", {});
-  const std::string outside = scratch->add_directory().value();
+  const fuzz::ScratchDirectory scratch;
+  const std::string& outside = scratch.path();
   ES_ASSERT(std::filesystem::create_directory(outside + "/root"));
   // Changes to an archive rarely keep its checksums, so the input can also describe the entries.
   std::string tar;

@@ -6,7 +6,6 @@
 #include <filesystem>
 
 #include "core/wire/codec.h"
-#include "platform/linux/layers/temporary_directory.h"
 #include "platform/linux/mirrors/hello.h"
 #include "platform/linux/mirrors/pass_receiver.h"
 #include "platform/linux/mirrors/pass_sender.h"
@@ -14,6 +13,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
 #include "tests/fuzz/input.h"
+#include "tests/fuzz/scratch_directory.h"
 
 namespace {
 
@@ -44,10 +44,8 @@ void feed(const std::string& bytes, Reader reader) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size > kMaxInputBytes) return 0;
-  static auto temporary = layers::TemporaryDirectory::make(
-                              std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp", {})
-                              .value();
-  static const std::string top = temporary.add_directory().value();
+  static const fuzz::ScratchDirectory scratch;
+  static const std::string top = scratch.path() + "/top";
   const std::string bytes(fuzz::Input(data, size).view());
   const std::string source = top + "/source";
   const MirrorIds ids{{{0, 1}}, {{0, 2}}};

@@ -17,7 +17,7 @@ esac
 build_tools=(cmake ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils)
 lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
 test_tools=(g++ clang-format-19 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
-  openssh-client)
+  openssh-client squashfs-tools)
 
 [[ $# != 0 ]] || set -- dev tidy fuzz x86_64 aarch64 armv7 tests jq tmux
 packages=() needs_native_sources='' needs_all_sources=''

@@ -2,6 +2,7 @@
 
 #include "platform/linux/layers/archive_file.h"
 #include "platform/linux/layers/decompressor.h"
+#include "platform/linux/layers/layer_packer.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tar_reader.h"
 
@@ -10,10 +11,12 @@ namespace es::layers {
 namespace {
 
 Status read_entry(const TarEntry& entry, TarReader& tar, const ArchiveLimits& limits,
-                  const MakeDirectory& make_directory, ArchiveContents& contents) {
+                  const LayerStore& store, ArchiveContents& contents) {
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   const size_t files = contents.documents.size() + contents.layers.size() + contents.links.size();
   if (files >= limits.max_files) return over_limit("the archive has too many files");
+  // Even a file that is skipped costs the time to decompress it.
+  if (entry.size > kMaxArchiveBytes) return over_limit("it is larger than 16 GiB");
   if (is_link(entry)) {
     ES_TRY(contents.links[path], linked_path(entry));
     return {};
@@ -25,8 +28,8 @@ Status read_entry(const TarEntry& entry, TarReader& tar, const ArchiveLimits& li
   ArchiveFile file(tar);
   ES_TRY(const ArchiveFile::Type type, file.type());
   if (type == ArchiveFile::Type::kLayer) {
-    ES_TRY(const std::string directory, make_directory());
-    ES_TRY(contents.layers[path], unpack_blob(file, directory, limits.layer));
+    ES_TRY(auto layer, store.begin_layer());
+    ES_TRY(contents.layers[path], pack_blob(file, store, std::move(layer), limits.layer));
   } else if (type == ArchiveFile::Type::kDocument) {
     ES_TRY(std::string text, read_all(file, limits.max_document_bytes));
     contents.documents_bytes += text.size();
@@ -39,15 +42,15 @@ Status read_entry(const TarEntry& entry, TarReader& tar, const ArchiveLimits& li
 
 }  // namespace
 
-Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const MakeDirectory& make_directory) {
+Result<ArchiveContents> read_archive(ByteSource& archive, const LayerStore& store,
+                                     const ArchiveLimits& limits) {
   Decompressor decompressor(archive);
   TarReader tar(decompressor);
   ArchiveContents contents;
   for (TarEntry entry;;) {
     ES_TRY(const bool has_entry, tar.next(entry));
     if (!has_entry) break;
-    if (const Status read = read_entry(entry, tar, limits, make_directory, contents); !read.ok())
+    if (const Status read = read_entry(entry, tar, limits, store, contents); !read.ok())
       return prefixed("image archive, " + entry.path.substr(0, 200) + ": ", read.error());
   }
   ES_CHECK(skip_all(decompressor));

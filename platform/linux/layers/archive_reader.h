@@ -1,9 +1,9 @@
 #pragma once
 // Reads an image archive (from `docker save` or in OCI layout; plain, or compressed with gzip or
-// zstd) in one pass. Small JSON documents are kept in memory, and layers are unpacked directly into
-// directories; everything is hashed on the way. `docker save` lists the files of an archive only at
+// zstd) in one pass. Small JSON documents are kept in memory, and layers are packed as they
+// arrive; everything is hashed on the way. `docker save` lists the files of an archive only at
 // its end. Therefore, the type of a file is detected from its first bytes, and its digest is
-// compared when the manifest names it. Blobs are not written to disk (30 % fewer writes).
+// compared when the manifest names it. Blobs are not written to disk.
 
 #include <functional>
 #include <map>
@@ -11,13 +11,13 @@
 
 #include "core/base/result.h"
 #include "platform/linux/layers/byte_source.h"
-#include "platform/linux/layers/layer_unpacker.h"
+#include "platform/linux/layers/layer_store.h"
 
 namespace es::layers {
 
 struct ArchiveContents {
   std::map<std::string, std::string> documents;  // path -> JSON text
-  std::map<std::string, UnpackedLayer> layers;   // path -> layer
+  std::map<std::string, PackedLayer> layers;     // path -> layer
   std::map<std::string, std::string> links;      // path -> path, both cleaned
   size_t documents_bytes = 0;
 };
@@ -30,14 +30,10 @@ struct ArchiveLimits {
   size_t max_files = 4096;                // documents, layers and links together
 };
 
-using MakeDirectory = std::function<Result<std::string>()>;
-
-// Reads the whole archive. `make_directory` creates an empty directory for a layer, or returns an
-// error, which ends the read. The layer's tar-split metadata is written beside that directory. The
-// caller removes all directories that it does not need, also after an error. Errors: kInvalid,
-// kLimit, kIo; those of the archive contain the name of the file.
-Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const MakeDirectory& make_directory);
+// Reads the whole archive, and writes its layers as new ones of `store`. Errors: kInvalid, kLimit,
+// kIo; those of the archive contain the name of the file.
+Result<ArchiveContents> read_archive(ByteSource& archive, const LayerStore& store,
+                                     const ArchiveLimits& limits);
 
 // Unpacks nothing, but passes each file of at most `max_bytes` bytes to `take`. Errors: kInvalid,
 // kLimit; those of the source.

@@ -260,7 +260,6 @@ Result<std::vector<LayerSummary>> BlockArchive::summarize() const {
       chunks += chunk_list(segment);
       is_last = segment.is_last;
     }
-    if (segmenter.replaces_file()) chunks.clear();
     summaries.push_back({{}, record.diff_id, std::move(chunks)});
   }
   return summaries;

@@ -1,73 +1,70 @@
 #pragma once
-// ChunkIndex: finds chunks (segment.h) in the layers of this node. LayerStore::chunk_index() makes
-// it. It never changes, so several threads can use it. Layers may be removed meanwhile.
-//
-// The first index that includes a layer reads its files, and saves their hashes beside its
-// tar-split metadata: 16 bytes for each chunk. That file is only a cache, and every chunk is
-// compared with its hash when it is read.
+// ChunkIndex: finds chunks (segment.h) in the layers of this node, so that they are neither
+// transferred nor stored again. LayerStore::chunk_index() makes it from the recipes, without reading
+// any content. It never changes, so several threads can use it. Layers may be removed meanwhile.
 
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "platform/linux/layers/recipe.h"
 #include "platform/linux/layers/segment.h"
-#include "platform/linux/layers/tar_split.h"
 
 namespace es::layers {
 
 class ChunkIndex final : public KnownChunks {
  public:
-  // 4 MiB of memory. Chunks beyond this number are unknown, and are transferred again.
+  // 4 MiB of memory. Chunks beyond this number are unknown.
   static constexpr size_t kMaxChunks = 1 << 18;
 
-  // Appended to the path of the tar-split metadata.
-  static constexpr std::string_view kCacheSuffix = ".chunks";
-
   struct Layer {
-    std::string directory;
-    std::string tar_split;  // path
+    std::string recipe;                       // path
+    std::set<uint32_t> damaged_extents = {};  // their numbers
   };
-  // Called before each read of a file. Once it returns false, no more files are read.
-  using MayContinue = std::function<bool()>;
-  // `layers`: the most useful first. Leaves out what it cannot read. `may_continue` may be empty.
-  ChunkIndex(std::vector<Layer> layers, const MayContinue& may_continue);
+  // `layers`: the most useful first. Leaves out what it cannot read.
+  ChunkIndex(const std::vector<Layer>& layers, std::string packs_dir);
 
   bool empty() const { return entries_.empty(); }
   bool contains(uint64_t hash) const override { return find(hash) != nullptr; }
   // All hashes in the form of a chunk list, ascending.
   std::string hashes() const;
 
-  // Keeps the last layer and file open. The index must outlive it.
-  class Reader {
-   public:
-    explicit Reader(const ChunkIndex& index) : index_(index) {}
-    // Returns false unless `to` has received `size` bytes with this hash.
-    bool read(uint64_t hash, char* to, size_t size);
-
-   private:
-    const ChunkIndex& index_;
-    size_t layer_ = 0;  // of `steps_`
-    std::optional<TarSplitReader> steps_;
-    uint64_t position_ = 0;  // of the step of `file_`
-    os::FileHandle file_;
-  };
-
  private:
+  friend class ChunkReader;
   struct Entry {
     uint64_t hash;
-    uint64_t position : 30;  // of the file's step in the tar-split metadata
-    uint64_t number : 20;    // of the chunk in the file
-    uint64_t layer : 14;     // in `layers_`
+    uint32_t extent;  // its number
+    uint32_t recipe;  // in `recipes_`
   };
   const Entry* find(uint64_t hash) const;
-  bool read_cache(const std::string& path);
-  bool hash_files(const Layer& layer, const MayContinue& may_continue);
   void remove_duplicates();
 
-  std::vector<Layer> layers_;
+  std::vector<std::string> recipes_;
+  std::string packs_dir_;
   std::vector<Entry> entries_;  // by hash
+};
+
+// Reads the chunks of an index, which must outlive it. Use it from one thread at a time.
+class ChunkReader {
+ public:
+  explicit ChunkReader(const ChunkIndex& index) : index_(index), packs_(index.packs_dir_) {}
+
+  struct Location {
+    Recipe* recipe;   // valid until the next call
+    uint32_t extent;  // its number
+  };
+  // The hash does not prove that the chunk there is equal.
+  std::optional<Location> locate(uint64_t hash);
+  // Returns false unless `to` has received `size` bytes with this hash.
+  bool read(uint64_t hash, char* to, size_t size);
+
+ private:
+  const ChunkIndex& index_;
+  std::map<uint32_t, Recipe> recipes_;  // a few that were used
+  PackReader packs_;
 };
 
 }  // namespace es::layers

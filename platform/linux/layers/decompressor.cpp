@@ -14,16 +14,7 @@ namespace es::layers {
 // Reads the input in chunks, starting with the bytes that were read to detect the method.
 Result<std::string_view> Decompressor::input() {
   first_ = std::exchange(start_, {});
-  ES_TRY(const std::string_view chunk, first_.empty() ? from_->next() : std::string_view(first_));
-  bytes_in_ += chunk.size();
-  return chunk;
-}
-
-Status Decompressor::check_ratio(size_t produced) {
-  bytes_out_ += produced;
-  if (bytes_out_ <= kRatioExemptBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
-  return over_limit("the archive unpacks to more than " + std::to_string(kMaxRatio) +
-                    " times its size");
+  return first_.empty() ? from_->next() : std::string_view(first_);
 }
 
 class Decompressor::Gzip final : public ByteSource {
@@ -48,7 +39,6 @@ class Decompressor::Gzip final : public ByteSource {
       ES_CHECK(inflate_some());
     }
     const size_t produced = out_.size() - stream_.avail_out;
-    ES_CHECK(owner_.check_ratio(produced));
     return std::string_view(reinterpret_cast<const char*>(out_.data()), produced);
   }
 
@@ -96,7 +86,6 @@ class Decompressor::Zstd final : public ByteSource {
       between_frames_ = code == 0;
       flushing_ = code != 0 && out.pos == out.size;  // there may be more output without more input
     }
-    ES_CHECK(owner_.check_ratio(out.pos));
     return std::string_view(out_.data(), out.pos);
   }
 

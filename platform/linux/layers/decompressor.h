@@ -1,7 +1,7 @@
 #pragma once
 // Decompressor: detects gzip (RFC 1952, any number of members) and zstd (RFC 8878, any number of
-// frames) by their first bytes; other data passes unchanged. To stop decompression bombs, the
-// output after the first kRatioExemptBytes must not exceed kMaxRatio times the input.
+// frames) by their first bytes; other data passes unchanged. It does not judge the ratio, because
+// honest data can have any. A caller bounds what it stores (layer_limits.h).
 
 #include <cstdint>
 #include <memory>
@@ -12,10 +12,6 @@ namespace es::layers {
 
 class Decompressor final : public ByteSource {
  public:
-  // Small layers, which may be mostly padding, can have any ratio.
-  static constexpr uint64_t kRatioExemptBytes = 64 << 20;
-  // Must stay below 1032, the highest ratio that deflate can reach.
-  static constexpr uint64_t kMaxRatio = 250;
   // Limit for all zstd decoders of this process together: a board has 512 MB. Must exceed the
   // largest window of one decoder, 128 MiB.
   static constexpr size_t kMaxZstdBytes = 192 << 20;
@@ -29,8 +25,8 @@ class Decompressor final : public ByteSource {
   // Reads the first bytes, unless next() has done so. Errors: those of next().
   Result<bool> is_compressed();
 
-  // Errors: kInvalid for damaged or incomplete data and for unsupported compressions; kLimit for a
-  // decompression bomb, and if zstd needs more than kMaxZstdBytes; those of the source.
+  // Errors: kInvalid for damaged or incomplete data and for unsupported compressions; kLimit
+  // if zstd needs more than kMaxZstdBytes; those of the source.
   Result<std::string_view> next() override;
 
  private:
@@ -39,15 +35,12 @@ class Decompressor final : public ByteSource {
 
   Status choose_method();
   Result<std::string_view> input();
-  Status check_ratio(size_t produced);
 
   ByteSource* from_;
   Crc crc_;
   bool has_chosen_ = false;
-  std::string start_;  // read to detect the method
-  std::string first_;  // `start_`, while it is the current input
-  uint64_t bytes_in_ = 0;
-  uint64_t bytes_out_ = 0;
+  std::string start_;                   // read to detect the method
+  std::string first_;                   // `start_`, while it is the current input
   std::unique_ptr<ByteSource> method_;  // null: no compression
 };
 

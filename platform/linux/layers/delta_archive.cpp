@@ -3,6 +3,7 @@
 #include "core/base/big_endian.h"
 #include "core/base/text.h"
 #include "core/model/image_reference.h"
+#include "platform/linux/layers/layer_packer.h"
 #include "platform/linux/layers/rebuilt_layer.h"
 #include "platform/linux/layers/rooted_dir.h"
 
@@ -90,40 +91,39 @@ class DeltaLayer final : public RebuiltLayer {
 
 class DeltaReader {
  public:
-  DeltaReader(RecordSource& records, const LayerStore& store, const ArchiveLimits& limits,
-              const MakeDirectory& make_directory)
-      : records_(records), store_(store), limits_(limits), make_directory_(make_directory) {}
+  DeltaReader(RecordSource& records, const LayerStore& store, const ArchiveLimits& limits)
+      : records_(records), store_(store), limits_(limits) {}
 
   Result<ArchiveContents> run();
 
  private:
   Status add(DeltaRecord type, const std::string& path, std::string_view value);
-  Result<UnpackedLayer> stored_layer(const std::string& diff_id) const;
-  Result<UnpackedLayer> rebuild_layer(const std::string& diff_id);
+  Result<PackedLayer> stored_layer(const std::string& diff_id) const;
+  Result<PackedLayer> rebuild_layer(const std::string& diff_id);
 
   RecordSource& records_;
   const LayerStore& store_;
   const ArchiveLimits& limits_;
-  const MakeDirectory& make_directory_;
   std::vector<std::string> base_;
   std::shared_ptr<const ChunkIndex> index_;
   ArchiveContents contents_;
 };
 
-Result<UnpackedLayer> DeltaReader::stored_layer(const std::string& diff_id) const {
-  const auto sizes = store_.layer_sizes(diff_id);
-  if (!sizes.ok()) return not_found("this node does not have the layer " + diff_id.substr(7, 12));
-  UnpackedLayer layer;
+Result<PackedLayer> DeltaReader::stored_layer(const std::string& diff_id) const {
+  const auto summary = store_.layer_summary(diff_id);
+  if (!summary.ok() || store_.damaged_layers().contains(diff_id))
+    return not_found("this node does not have the layer " + diff_id.substr(7, 12));
+  PackedLayer layer;
   layer.diff_id = diff_id;
-  layer.stats.content_bytes = sizes->content_bytes;
+  layer.stats.content_bytes = summary->content_bytes;
   return layer;
 }
 
-Result<UnpackedLayer> DeltaReader::rebuild_layer(const std::string& diff_id) {
+Result<PackedLayer> DeltaReader::rebuild_layer(const std::string& diff_id) {
   if (!index_ && !base_.empty()) index_ = store_.chunk_index(base_);
-  ES_TRY(const std::string directory, make_directory_());
+  ES_TRY(auto files, store_.begin_layer());
   DeltaLayer tar(records_, index_);
-  ES_TRY(UnpackedLayer layer, unpack_blob(tar, directory, limits_.layer));
+  ES_TRY(PackedLayer layer, pack_blob(tar, store_, std::move(files), limits_.layer));
   if (layer.diff_id == diff_id) return layer;
   return not_found("with the files on this node, the layer does not match its digest");
 }
@@ -150,7 +150,7 @@ Status DeltaReader::add(DeltaRecord type, const std::string& path, std::string_v
   const std::string diff_id(value.substr(blob_digest.size()));
   const bool is_stored = type == DeltaRecord::kStoredLayer;
   if ((!is_stored && type != DeltaRecord::kLayer) || !is_digest(diff_id)) return damaged_delta();
-  ES_TRY(UnpackedLayer layer, is_stored ? stored_layer(diff_id) : rebuild_layer(diff_id));
+  ES_TRY(PackedLayer layer, is_stored ? stored_layer(diff_id) : rebuild_layer(diff_id));
   layer.blob_digest = blob_digest;
   contents_.layers[path] = std::move(layer);
   return {};
@@ -180,12 +180,11 @@ Result<ArchiveContents> DeltaReader::run() {
 }  // namespace
 
 Result<ArchiveContents> read_whole_or_delta_archive(ByteSource& archive, const LayerStore& store,
-                                                    const ArchiveLimits& limits,
-                                                    const MakeDirectory& make_directory) {
+                                                    const ArchiveLimits& limits) {
   RecordSource records(archive);
   ES_TRY(const bool is_delta, records.is_delta());
-  if (!is_delta) return read_archive(records, limits, make_directory);
-  return DeltaReader(records, store, limits, make_directory).run();
+  if (!is_delta) return read_archive(records, store, limits);
+  return DeltaReader(records, store, limits).run();
 }
 
 }  // namespace es::layers

@@ -25,10 +25,9 @@ enum class DeltaRecord : char {
 };
 
 // Like read_archive(), but also accepts a delta archive. A layer that it takes from `store` has no
-// directory. Diff IDs are verified; the digests of the original blobs are as the archive states
+// files. Diff IDs are verified; the digests of the original blobs are as the archive states
 // them. Further error: kNotFound if the node lacks something that the archive omits.
 Result<ArchiveContents> read_whole_or_delta_archive(ByteSource& archive, const LayerStore& store,
-                                                    const ArchiveLimits& limits,
-                                                    const MakeDirectory& make_directory);
+                                                    const ArchiveLimits& limits);
 
 }  // namespace es::layers

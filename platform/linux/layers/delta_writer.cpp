@@ -20,7 +20,6 @@ Result<LayerSummary> summarize_layer(ByteSource& blob) {
     chunks += chunk_list(segment);
     is_last = segment.is_last;
   }
-  if (segmenter.replaces_file()) chunks.clear();
   return LayerSummary{packed.digest(), tar.digest(), std::move(chunks)};
 }
 

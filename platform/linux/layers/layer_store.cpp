@@ -1,6 +1,7 @@
 #include "platform/linux/layers/layer_store.h"
 
 #include <fcntl.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -8,7 +9,9 @@
 
 #include "core/base/assert.h"
 #include "core/model/image_reference.h"
-#include "platform/linux/layers/object_store.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/layers/layer_directory.h"
+#include "platform/linux/layers/pack_collector.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -21,6 +24,7 @@ namespace es::layers {
 namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
+constexpr std::string_view kRecipeSuffix = ".recipe";
 constexpr size_t kLayerNameDigits = 20;       // 128 such names fit into the options of one mount
 constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
 
@@ -30,40 +34,105 @@ bool exists(const std::string& path) {
   return lstat(path.c_str(), &info) == 0 || errno != ENOENT;
 }
 
-// Calls `remove` with the path of everything in the directory for whose name `keep` returns false.
-Status remove_except(
-    const std::string& directory, const std::function<bool(const std::string&)>& keep,
-    const std::function<Status(const std::string&)>& remove = [](const std::string& path) {
-      return os::remove_tree(path);
-    }) {
-  os::DirectoryReader names(directory);
-  if (!names) return os::os_error("cannot read " + directory);
-  while (const dirent* entry = names.next()) {
-    if (!keep(entry->d_name)) ES_CHECK(remove(directory + "/" + entry->d_name));
+// Errors: kIo.
+Result<std::vector<std::string>> list_names(const std::string& directory) {
+  os::DirectoryReader reader(directory);
+  std::vector<std::string> names;
+  while (const dirent* entry = reader ? reader.next() : nullptr) names.emplace_back(entry->d_name);
+  if (!reader || errno != 0) return os::os_error("cannot read " + directory);
+  return names;
+}
+
+// Removes everything in the directory for whose name `keep` returns false.
+Status remove_except(const std::string& directory,
+                     const std::function<bool(const std::string&)>& keep) {
+  ES_TRY(const std::vector<std::string> names, list_names(directory));
+  for (const std::string& name : names) {
+    if (!keep(name)) ES_CHECK(os::remove_tree(directory + "/" + name));
   }
   return {};
+}
+
+// Returns an empty text for a file with another name.
+std::string diff_id_of_recipe(const std::string& name) {
+  const std::string diff_id = std::string(kAlgorithm) + name.substr(0, name.find('.'));
+  return name.ends_with(kRecipeSuffix) && is_digest(diff_id) ? diff_id : "";
+}
+
+// Returns a directory of a mounted pack, as the options of an overlay name it.
+std::string lower_path(PackId pack, std::string_view layer) {
+  return "../mnt/" + pack_name(pack) + "/" + std::string(layer);
+}
+
+// Goes on after a damaged block, so that a repair needs to fetch only `damaged_extents`.
+Status verify_blocks(Recipe& recipe, PackReader& packs, const os::Cancellation& cancellation,
+                     std::set<uint32_t>& damaged_extents) {
+  Status damage;
+  Extent last;
+  ES_CHECK(recipe.for_each_extent([&](uint32_t number, const Extent& extent) -> Status {
+    ES_CHECK(cancellation.check());
+    if (extent.pack == last.pack && extent.position == last.position &&
+        extent.stored_bytes == last.stored_bytes)
+      return {};
+    const auto stored = packs.read_stored(extent);
+    if (stored.ok()) {
+      last = extent;
+      return {};
+    }
+    if (stored.error().code != Errc::kCorrupt) return stored.error();
+    damage = stored.error();
+    damaged_extents.insert(number);
+    return {};
+  }));
+  return damage;
+}
+
+Status verify_files(Recipe& recipe, PackReader& packs, const os::Cancellation& cancellation,
+                    std::set<uint32_t>& damaged_extents) {
+  for (const auto& [pack, checksum] : recipe.summary().packs) packs.drop_cache(pack);
+  ES_CHECK(verify_blocks(recipe, packs, cancellation, damaged_extents));
+  for (const auto& [pack, checksum] : recipe.summary().packs) {
+    ES_TRY(const uint64_t found, packs.checksum_of_tables(pack));
+    if (found != checksum) return damaged_pack(pack);
+  }
+  for (uint64_t position = 0;;) {
+    ES_TRY(const std::string steps, recipe.read_record(position));
+    if (steps.empty()) return {};
+  }
 }
 
 }  // namespace
 
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
-  for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {
+  for (const char* name :
+       {"/layers", "/packs", "/mnt", "/recipes", "/temporary", "/blobs/sha256"}) {
     ES_CHECK(os::make_directories(store.dir_ + name, 0700));
   }
-  ES_CHECK(remove_except(
-      store.dir_ + "/temporary", [](const std::string&) { return false; },
-      [&](const std::string& path) {
-        return TemporaryDirectory::remove(path, store.objects_dir());
-      }));
+  ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
+  // An earlier daemon may have ended while it mounted an image.
+  for (const std::string& name : list_names(store.dir_ + "/mnt").value_or({}))
+    umount2((store.dir_ + "/mnt/" + name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   return store;
 }
 
-// Every Linux since 4.19 has metacopy; its configuration only sets the default.
-std::string LayerStore::objects_for_new_layers() const {
-  const bool lacks_metacopy =
-      os::exists("/sys/module/overlay") && !os::exists("/sys/module/overlay/parameters/metacopy");
-  return lacks_metacopy ? std::string() : objects_dir();
+// The layer is registered before its pack exists, so that the garbage collection never takes that.
+Result<std::shared_ptr<NewLayer>> LayerStore::begin_layer() const {
+  const auto layer = std::make_shared<NewLayer>();
+  const auto path = [&] { return packs_dir() + "/" + pack_name(layer->pack); };
+  do {
+    layer->pack = static_cast<PackId>(crypto::OsRandom().next());
+  } while (layer->pack == 0 || os::exists(path()));
+  {
+    const std::lock_guard lock(shared_->mutex);
+    std::erase_if(shared_->new_layers, [](const auto& one) { return one.expired(); });
+    shared_->new_layers.push_back(layer);
+  }
+  ES_CHECK(os::create_file(path(), "", 0600));
+  layer->pack_path = path();
+  layer->directory = dir_ + "/temporary/" + pack_name(layer->pack);
+  layer->recipe_path = layer->directory + std::string(kRecipeSuffix);
+  return layer;
 }
 
 Status LayerStore::sync() const {
@@ -77,79 +146,163 @@ std::string LayerStore::layer_name(std::string_view diff_id) {
   return std::string(diff_id.substr(kAlgorithm.size(), kLayerNameDigits));
 }
 
-bool LayerStore::has_layer(std::string_view diff_id) const {
-  const std::string layer = layers_dir() + "/" + layer_name(diff_id);
-  return exists(layer) && form_of(layer) != LayerForm::kDamaged;
+bool LayerStore::has_layer(std::string_view diff_id) const { return exists(recipe_path(diff_id)); }
+
+bool LayerStore::has_intact_layer(const std::string& diff_id) const {
+  return !damaged_layers().contains(diff_id) && layer_summary(diff_id).ok();
 }
 
-Status LayerStore::add_layer(const UnpackedLayer& layer) {
-  if (layer.directory.empty() && !has_layer(layer.diff_id))
+Status LayerStore::add_layer(const PackedLayer& layer) {
+  if (!layer.files && !has_layer(layer.diff_id))
     return not_found("the layer " + layer.diff_id.substr(7, 12) + " was removed during the load");
-  if (layer.directory.empty()) return {};
-  if (!has_layer(layer.diff_id))
-    ES_CHECK(os::rename_durably(layer.directory, layers_dir() + "/" + layer_name(layer.diff_id)));
-  if (exists(tar_split_path(layer.diff_id))) return {};
-  return os::rename_durably(layer.tar_split_path(), tar_split_path(layer.diff_id));
+  if (!layer.files || has_intact_layer(layer.diff_id)) return {};
+  NewLayer& files = *layer.files;
+  const std::string recipe = recipe_path(layer.diff_id);
+  const std::string directory = layers_dir() + "/" + layer_name(layer.diff_id);
+  // Running tasks still need what the damaged layer uses of older packs.
+  const std::string replaced = dir_ + "/recipes/" + pack_name(files.pack) + ".replaced";
+  if (link(recipe.c_str(), replaced.c_str()) != 0) {
+    if (errno != ENOENT) return os::os_error("cannot create " + replaced);
+    ES_CHECK(os::remove_tree(directory));  // an interrupted removal may have left a part
+  }
+  if (exists(files.directory) && !exists(directory))
+    ES_CHECK(os::rename_durably(files.directory, directory));
+  files.pack_path.clear();  // the recipe may have its name even after an error
+  ES_CHECK(os::rename_durably(files.recipe_path, recipe));
+  const std::lock_guard lock(shared_->mutex);
+  shared_->damaged.erase(layer.diff_id);
+  return {};
+}
+
+Result<RecipeSummary> LayerStore::layer_summary(std::string_view diff_id) const {
+  ES_TRY(const Recipe recipe, Recipe::open(recipe_path(diff_id)));
+  return recipe.summary();
 }
 
 Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
-  return LayerArchive::open(layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id));
-}
-
-Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) const {
-  ES_TRY(const auto archive, layer_archive(diff_id));
-  return archive->skip(UINT64_MAX);
+  ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
+  return std::make_unique<LayerArchive>(TarSplitReader(std::move(recipe), packs_dir()));
 }
 
 Result<std::unique_ptr<SegmentReader>> LayerStore::layer_segments(std::string_view diff_id) const {
-  ES_TRY(TarSplitReader steps,
-         TarSplitReader::open(layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id)));
-  return std::make_unique<SegmentReader>(std::move(steps), true);
+  ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
+  return std::make_unique<SegmentReader>(TarSplitReader(std::move(recipe), packs_dir()), true);
 }
 
 std::vector<std::string> LayerStore::list_layers() const {
-  std::set<std::pair<uint64_t, std::string>, std::greater<>> by_time;
-  os::DirectoryReader names(dir_ + "/recipes");
-  while (const dirent* entry = names ? names.next() : nullptr) {
-    const std::string diff_id = std::string(kAlgorithm) + entry->d_name;
+  std::set<std::tuple<int64_t, int64_t, std::string>, std::greater<>> by_time;
+  for (const std::string& name : list_names(dir_ + "/recipes").value_or({})) {
+    const std::string diff_id = diff_id_of_recipe(name);
     struct stat info{};
-    if (!is_digest(diff_id) || !has_layer(diff_id) ||
-        fstatat(names.descriptor(), entry->d_name, &info, 0) != 0)
-      continue;
-    by_time.emplace(static_cast<uint64_t>(info.st_mtime), diff_id);
+    if (!diff_id.empty() && stat(recipe_path(diff_id).c_str(), &info) == 0)
+      by_time.emplace(info.st_mtim.tv_sec, info.st_mtim.tv_nsec, diff_id);
   }
   std::vector<std::string> diff_ids;
-  for (const auto& [time, diff_id] : by_time) diff_ids.push_back(diff_id);
+  for (const auto& one : by_time) diff_ids.push_back(std::get<std::string>(one));
   return diff_ids;
 }
 
 std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
-    const std::vector<std::string>& required, const ChunkIndex::MayContinue& may_continue) const {
-  const std::lock_guard lock(shared_->mutex);
+    const std::vector<std::string>& required) const {
+  const std::lock_guard lock(shared_->index_mutex);
   std::shared_ptr<const ChunkIndex> index = shared_->index.lock();
   if (index && required.empty()) return index;
+  auto damaged = [&] {
+    const std::lock_guard damage_lock(shared_->mutex);
+    return shared_->damaged;
+  }();
   std::vector<ChunkIndex::Layer> layers;
   const std::vector<std::string> stored = list_layers();
   for (const bool is_required : {true, false}) {
     for (const std::string& diff_id : stored) {
       if ((std::ranges::count(required, diff_id) > 0) == is_required)
-        layers.push_back({layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id)});
+        layers.push_back({recipe_path(diff_id), std::move(damaged[diff_id])});
     }
   }
-  index = std::make_shared<const ChunkIndex>(std::move(layers), may_continue);
-  if (!may_continue || may_continue()) shared_->index = index;
+  shared_->index = index = std::make_shared<const ChunkIndex>(layers, packs_dir());
   return index;
 }
 
-void LayerStore::forget_chunk_hashes() const {
+Status LayerStore::verify_layer(const std::string& diff_id,
+                                const os::Cancellation& cancellation) const {
+  auto recipe = Recipe::open(recipe_path(diff_id));
+  PackReader packs(packs_dir());
+  std::set<uint32_t> damaged_extents;
+  Status verified =
+      recipe.ok() ? verify_files(*recipe, packs, cancellation, damaged_extents) : recipe.error();
+  if (recipe.ok()) {
+    for (const auto& [pack, checksum] : recipe->summary().packs) packs.drop_cache(pack);
+  }
+  if (recipe.ok() && layer_summary(diff_id).value_or({}).pack != recipe->summary().pack)
+    return not_found("the layer was removed or replaced meanwhile");
   const std::lock_guard lock(shared_->mutex);
-  for (const std::string& diff_id : list_layers())
-    unlink((tar_split_path(diff_id) + std::string(ChunkIndex::kCacheSuffix)).c_str());
+  if (verified.ok())
+    shared_->damaged.erase(diff_id);
+  else if (verified.error().code == Errc::kCorrupt)
+    shared_->damaged[diff_id] = std::move(damaged_extents);
+  return verified;
 }
 
-std::string LayerStore::tar_split_path(std::string_view diff_id) const {
+std::set<std::string> LayerStore::damaged_layers() const {
+  const std::lock_guard lock(shared_->mutex);
+  std::set<std::string> diff_ids;
+  for (const auto& [diff_id, extents] : shared_->damaged) diff_ids.insert(diff_id);
+  return diff_ids;
+}
+
+bool LayerStore::can_mount_packs() const {
+  // Several layers may be written at once, and each would unmount the test file of another.
+  const std::lock_guard lock(shared_->test_mutex);
+  if (!shared_->can_mount_packs) shared_->can_mount_packs = try_pack_mount(dir_ + "/mnt/test").ok();
+  return shared_->can_mount_packs;
+}
+
+Result<LowerLayers> LayerStore::mount_layers(const std::vector<std::string>& diff_ids) const {
+  LowerLayers lower;
+  for (const std::string& diff_id : diff_ids) {
+    if (!exists(layers_dir() + "/" + layer_name(diff_id))) {
+      ES_TRY(const RecipeSummary layer, layer_summary(diff_id));
+      if (can_mount_packs() && mount_packs(layer, lower).ok()) continue;
+      // An update of the kernel may have taken the modules, or only the tables may be damaged.
+      ES_CHECK(unpack_layer(diff_id));
+    }
+    lower.trees.push_back(layer_name(diff_id));
+  }
+  return lower;
+}
+
+Status LayerStore::mount_packs(const RecipeSummary& layer, LowerLayers& lower) const {
+  for (const auto& [pack, checksum] : layer.packs) {
+    if (lower.mounts.contains(pack)) continue;
+    ES_TRY(PackMount mount,
+           PackMount::mount(packs_dir() + "/" + pack_name(pack), dir_ + "/mnt/" + pack_name(pack)));
+    lower.mounts.emplace(pack, std::move(mount));
+  }
+  lower.trees.push_back(lower_path(layer.pack, kTreeLayer));
+  for (const auto& [pack, checksum] : layer.packs) {
+    if (pack != layer.pack) lower.objects.insert(lower_path(pack, kObjectsLayer));
+  }
+  return {};
+}
+
+Status LayerStore::unpack_layer(const std::string& diff_id) const {
+  ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
+  ES_TRY(const auto archive, layer_archive(diff_id));
+  TarReader tar(*archive);
+  LayerTree tree;
+  const LayerLimits limits;
+  ES_CHECK(tree.read(tar, limits, [](const TarEntry&, uint32_t) { return Status(); }));
+  NewLayer files;
+  files.directory = dir_ + "/temporary/" + layer_name(diff_id);
+  ES_CHECK(write_layer_directory(tree, recipe, packs_dir(), files.directory, limits));
+  ES_CHECK(sync());
+  return os::rename_durably(files.directory, layers_dir() + "/" + layer_name(diff_id));
+}
+
+std::string LayerStore::recipe_path(std::string_view diff_id) const {
   ES_ASSERT(is_digest(diff_id));
-  return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));
+  return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size())) +
+         std::string(kRecipeSuffix);
 }
 
 std::string LayerStore::blob_path(std::string_view digest) const {
@@ -169,25 +322,82 @@ Result<std::string> LayerStore::blob(std::string_view digest, size_t max_bytes) 
 
 Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
                              const std::set<std::string>& blob_digests) {
-  std::set<std::string> layers;
-  for (const std::string& diff_id : diff_ids) layers.insert(layer_name(diff_id));
   // Removes the blobs first. If this is interrupted, an image has no configuration and does not
   // count. With an incomplete layer, it would look complete.
   ES_CHECK(remove_except(dir_ + "/blobs/sha256", [&](const std::string& name) {
     return blob_digests.contains(std::string(kAlgorithm) + name);
   }));
-  ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
-    const size_t suffix_bytes =
-        name.ends_with(ChunkIndex::kCacheSuffix) ? ChunkIndex::kCacheSuffix.size() : 0;
-    return diff_ids.contains(std::string(kAlgorithm) + name.substr(0, name.size() - suffix_bytes));
-  }));
   ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMaxMountsBytes));
-  return remove_except(
-      layers_dir(),
-      [&](const std::string& name) {
-        return layers.contains(name) || mounts.find(name) != mounts.npos;
-      },
-      [&](const std::string& path) { return remove_layer(objects_dir(), path); });
+  const auto is_mounted = [&](const std::string& lower) {
+    return mounts.find(lower) != mounts.npos;
+  };
+  bool has_removed = false;
+  ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
+    const std::string diff_id = diff_id_of_recipe(name);
+    if (diff_ids.contains(diff_id)) return true;
+    const auto recipe = Recipe::open(dir_ + "/recipes/" + name);
+    if (recipe.ok() && (is_mounted(lower_path(recipe->summary().pack, kTreeLayer)) ||
+                        (!diff_id.empty() && is_mounted(layer_name(diff_id)))))
+      return true;
+    has_removed = true;
+    return false;
+  }));
+  {
+    const std::lock_guard lock(shared_->mutex);
+    std::erase_if(shared_->damaged, [&](const auto& one) { return !has_layer(one.first); });
+  }
+  // After a power cut, no recipe may return whose files have gone.
+  if (has_removed) {
+    ES_TRY(const os::FileHandle recipes, os::open_file(dir_ + "/recipes", O_RDONLY | O_DIRECTORY));
+    (void)os::sync_directory(recipes.get());  // a full disk must not stop a removal
+  }
+  ES_CHECK(collect_packs());
+  std::set<std::string> directories;
+  for (const std::string& diff_id : diff_ids) directories.insert(layer_name(diff_id));
+  return remove_except(layers_dir(), [&](const std::string& name) {
+    return directories.contains(name) || is_mounted(name);
+  });
+}
+
+// The order matters to ContentWriter: the recipes have been removed before the extents of the new
+// layers are read.
+Status LayerStore::collect_packs() {
+  PackCollector collector(packs_dir());
+  std::vector<std::shared_ptr<NewLayer>> new_layers;
+  {
+    const std::lock_guard lock(shared_->mutex);
+    for (const auto& one : shared_->new_layers) {
+      if (auto layer = one.lock()) new_layers.push_back(std::move(layer));
+    }
+  }
+  for (const auto& layer : new_layers) collector.keep_pack(layer->pack);
+  ES_TRY(const std::vector<std::string> names, list_names(dir_ + "/recipes"));
+  std::map<std::string, RecipeSummary> layers;  // by the path of the recipe
+  for (const std::string& name : names) {
+    const std::string path = dir_ + "/recipes/" + name;
+    const auto recipe = Recipe::open(path);
+    // Nothing says which packs such a layer needs, and the next read may succeed. So all packs stay
+    // until it has been replaced or removed.
+    if (!recipe.ok()) return {};
+    collector.keep_pack((layers[path] = recipe->summary()).pack);
+  }
+  for (const auto& [path, summary] : layers) {
+    if (!collector.needs_extents(summary)) continue;
+    ES_TRY(Recipe recipe, Recipe::open(path));
+    const Status read = recipe.for_each_extent([&](uint32_t, const Extent& extent) {
+      collector.keep_extent(extent);
+      return Status();
+    });
+    if (read.ok()) continue;
+    for (const auto& [pack, checksum] : summary.packs) collector.keep_pack(pack);
+  }
+  for (const auto& layer : new_layers) {
+    for (uint32_t number = 0; number < layer->extents->size(); ++number)
+      collector.keep_extent(layer->extents->get(number));
+  }
+  ES_TRY(const std::vector<PackId> removed, collector.collect());
+  for (const PackId pack : removed) rmdir((dir_ + "/mnt/" + pack_name(pack)).c_str());
+  return {};
 }
 
 }  // namespace es::layers

@@ -1,17 +1,20 @@
 #pragma once
-// LayerStore: the directory with a node's images.
+// LayerStore: the directory with a node's images (docs/formats/packed-layer.md).
 //
-//   layers/<20 hex digits>/   an unpacked layer, named by its diff ID. The names are short, so that
-//                             many layers fit into one mount
-//   objects/                  the contents of the layers' files (object_store.h)
-//   blobs/sha256/<64 digits>  configurations, manifests and indexes
-//   recipes/<64 digits>       tar-split metadata (tar_split.h); named by diff IDs
-//   recipes/<64 digits>.chunks  the hashes of a layer's chunks (chunk_index.h); may be missing
-//   temporary/                unfinished files; emptied at the start
+//   recipes/<64 digits>.recipe   what a layer consists of (recipe.h); named by its diff ID
+//   recipes/<8 digits>.replaced  that of a damaged layer, while tasks still use it
+//   packs/<8 digits>             the tree and the new contents of a layer (pack.h)
+//   layers/<20 digits>/          a layer as a plain directory, if its pack is not mounted. The names
+//                                are short, so that many layers fit into one mount
+//   mnt/<8 digits>/              the mount point of a pack (pack_mount.h)
+//   blobs/sha256/<64 digits>     configurations, manifests and indexes
+//   temporary/                   unfinished files; emptied at the start
 //
-// A layer or blob with its final name is always complete, because it is synced before it is
-// renamed. Use it from one thread at a time, unless noted otherwise.
+// A layer exists once its recipe has its final name, which it gets after all its files are synced.
+// The constant functions may be called from any thread; the others from one thread at a time.
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -21,9 +24,10 @@
 
 #include "core/base/result.h"
 #include "platform/linux/layers/chunk_index.h"
-#include "platform/linux/layers/layer_unpacker.h"
+#include "platform/linux/layers/new_layer.h"
+#include "platform/linux/layers/overlay.h"
 #include "platform/linux/layers/segment_reader.h"
-#include "platform/linux/layers/temporary_directory.h"
+#include "platform/linux/os/cancellation.h"
 
 namespace es::layers {
 
@@ -34,36 +38,43 @@ class LayerStore {
   // Does not touch the directory, which may be on a read-only disk.
   static LayerStore for_reading(std::string dir) { return LayerStore(std::move(dir)); }
 
-  // Creates a directory in temporary/. This and sync() may be called from any thread. Errors: kIo.
-  Result<TemporaryDirectory> make_temporary() const {
-    return TemporaryDirectory::make(dir_ + "/temporary", objects_dir());
-  }
-  // Returns the value for LayerLimits::objects. Any thread may call it.
-  std::string objects_for_new_layers() const;
+  // Returns the files for pack_blob(). What they use of older packs stays. Errors: kIo.
+  Result<std::shared_ptr<NewLayer>> begin_layer() const;
   // Makes everything durable that was written until now. Errors: kIo.
   Status sync() const;
+  // Takes the files of a synced layer, unless the store has it, and it is not damaged. Errors: kIo;
+  // kNotFound if `layer` has no files (delta_archive.h), and is no longer stored.
+  Status add_layer(const PackedLayer& layer);
 
+  // Also true for a damaged layer, because most of it may work.
   bool has_layer(std::string_view diff_id) const;
-  // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors:
-  // kIo; kNotFound if `layer` has no directory (delta_archive.h), and is no longer stored.
-  Status add_layer(const UnpackedLayer& layer);
-  // Opens the layer as a tar archive. This and blob() may be called from any thread. Errors:
-  // kNotFound, kIo.
-  Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
-  Result<LayerArchive::Sizes> layer_sizes(std::string_view diff_id) const;
-  // The next three may be called from any thread. Errors: kNotFound, kIo.
-  Result<std::unique_ptr<SegmentReader>> layer_segments(std::string_view diff_id) const;
-  // The diff IDs of the layers that have tar-split metadata, the newest first.
+  bool has_intact_layer(const std::string& diff_id) const;
+  // The diff IDs of all layers, the newest first.
   std::vector<std::string> list_layers() const;
-  // Returns an index of all layers; never null. It may have to read them, so get it once for an
-  // image, and release it afterwards. Callers share an index that is still in use, even if it lacks
-  // the newest layers. `required`: diff IDs that it must begin with, if they are stored. If
-  // `may_continue` ends the work, the index is incomplete, and is not shared.
+  // Errors of these three: kNotFound, kCorrupt, kIo.
+  Result<RecipeSummary> layer_summary(std::string_view diff_id) const;
+  Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
+  Result<std::unique_ptr<SegmentReader>> layer_segments(std::string_view diff_id) const;
+  // Returns an index of all chunks that are not known to be damaged; never null. Callers share an index that is
+  // still in use, even if it lacks the newest layers. `required`: diff IDs that it must begin with,
+  // if they are stored.
   std::shared_ptr<const ChunkIndex> chunk_index(
-      const std::vector<std::string>& required = {},
-      const ChunkIndex::MayContinue& may_continue = {}) const;
-  // Makes the next index read all files again. Any thread may call it.
-  void forget_chunk_hashes() const;
+      const std::vector<std::string>& required = {}) const;
+
+  // Reads the recipe, and all that the layer uses of packs, from the disk. Remembers whether it is
+  // damaged until it is replaced, or verified again. Errors: kCorrupt if it is damaged; kNotFound,
+  // kIo, kPrecondition if it was cancelled.
+  Status verify_layer(const std::string& diff_id, const os::Cancellation& cancellation) const;
+  // Does not access the disk.
+  std::set<std::string> damaged_layers() const;
+
+  // True once the kernel has mounted a test file. Until then, each call tries it.
+  bool can_mount_packs() const;
+  // Prepares the layers of an image, lowest first, for Overlay::mount(). If the kernel does not mount
+  // the packs of a layer, this writes its plain directory, which takes long. Call it from one thread
+  // at a time. Errors: kNotFound, kCorrupt, kLimit, kIo.
+  Result<LowerLayers> mount_layers(const std::vector<std::string>& diff_ids) const;
+
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.
@@ -74,19 +85,27 @@ class LayerStore {
   Status keep_only(const std::set<std::string>& diff_ids,
                    const std::set<std::string>& blob_digests);
 
-  // The directory of the layers, and a layer's name in it.
+  std::string packs_dir() const { return dir_ + "/packs"; }
+  // The directory of the plain layers, and a layer's name in it.
   std::string layers_dir() const { return dir_ + "/layers"; }
   static std::string layer_name(std::string_view diff_id);
 
  private:
   explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
-  std::string objects_dir() const { return dir_ + "/objects"; }
   std::string blob_path(std::string_view digest) const;
-  std::string tar_split_path(std::string_view diff_id) const;
+  std::string recipe_path(std::string_view diff_id) const;
+  Status mount_packs(const RecipeSummary& layer, LowerLayers& lower) const;
+  Status unpack_layer(const std::string& diff_id) const;
+  Status collect_packs();
 
   struct SharedState {
-    std::mutex mutex;  // of `index`
+    std::mutex index_mutex;
     std::weak_ptr<const ChunkIndex> index;
+    std::mutex mutex;  // of the next two
+    std::vector<std::weak_ptr<NewLayer>> new_layers;
+    std::map<std::string, std::set<uint32_t>> damaged;  // diff ID -> its damaged extents, if any
+    std::mutex test_mutex;
+    bool can_mount_packs = false;
   };
 
   std::string dir_;

@@ -11,7 +11,6 @@
 #include <cstdio>
 #include <set>
 
-#include "platform/linux/layers/object_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -25,7 +24,6 @@ namespace {
 
 constexpr size_t kMaxOptionBytes = 4095;       // mount(2): a page, including the final zero
 constexpr const char* kInitLayer = "../init";  // relative to the other layers
-constexpr const char* kObjectsLayer = "../objects";
 constexpr const char* kMaskLayer = "../mask";
 constexpr size_t kMaxImageIdBytes = 256;    // a SHA-256 digest has 71
 constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
@@ -111,7 +109,7 @@ Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
 }
 
 Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
-                                   const std::vector<std::string>& layer_names) {
+                                   const LowerLayers& layers) {
   const std::string task_dir = dir_ + "/" + task.to_string();
   const std::string rootfs = task_dir + "/rootfs";
   if (is_mounted(rootfs)) return rootfs;
@@ -125,13 +123,16 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
     ES_CHECK(os::make_directories(task_dir + name, 0755));
 
   ES_CHECK(make_init_layer(layers_dir_ + "/" + kInitLayer));
-  std::string lower = lower_option(layer_names);
-  if (std::ranges::any_of(layer_names, [&](const std::string& name) {
-        return form_of(layers_dir_ + "/" + name) == LayerForm::kStubs;
-      })) {
+  std::string lower = lower_option(layers.trees);
+  if (!layers.objects.empty()) {
     ES_CHECK(make_mask_layer(layers_dir_ + "/" + kMaskLayer));
-    lower = kMaskLayer + (":" + lower) + ":" + kObjectsLayer + ",metacopy=on";
+    lower = kMaskLayer + (":" + lower);
+    for (const std::string& objects : layers.objects) lower += ":" + objects;
+    lower += ",metacopy=on";
   }
+  // With xino, the inode numbers of packs would have 64 bits. Those are too large for stat(2) of
+  // many 32-bit programs, and JavaScript rounds different ones to the same number.
+  if (!layers.mounts.empty()) lower += ",xino=off";
   // Passes the upper directories by descriptor, because mount(2) would interpret some characters in
   // the path of the data directory.
   const os::FileHandle upper(
@@ -144,7 +145,7 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   const std::string volatile_options = options + ",volatile";
   if (volatile_options.size() > kMaxOptionBytes)
     return over_limit("the image has too many layers to mount: " +
-                      std::to_string(layer_names.size()));
+                      std::to_string(layers.trees.size()));
   // From the first mount on, this thread has its own working directory, separate from the process.
   if (unshare(CLONE_FS) != 0)
     return os::os_error("cannot give this thread its own working directory (needs root)");

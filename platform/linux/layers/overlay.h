@@ -6,24 +6,33 @@
 // event loop.
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "platform/linux/layers/pack.h"
+#include "platform/linux/layers/pack_mount.h"
 
 namespace es::layers {
+
+// The layers of an image. Its paths are relative to the directory of the plain layers.
+struct LowerLayers {
+  std::vector<std::string> trees;           // lowest first
+  std::set<std::string> objects = {};       // the directories into which stubs redirect
+  std::map<PackId, PackMount> mounts = {};  // they can go once the overlay is mounted
+};
 
 class Overlay {
  public:
   // Creates `dir` if it does not exist. Pre: `layers_dir` exists and is absolute. Errors: kIo.
   static Result<Overlay> open(std::string dir, std::string layers_dir);
 
-  // `layer_names`: lowest first. If a name is repeated, only its highest position counts. Returns
+  // If a tree is repeated, only its highest position counts. Returns
   // the absolute path of the root, which also has /.dockerenv and /etc/mtab. If the task is already mounted, changes nothing. Errors: kLimit
   // for too many layers, kIo.
-  Result<std::string> mount(TaskId task, const std::string& image_id,
-                            const std::vector<std::string>& layer_names);
+  Result<std::string> mount(TaskId task, const std::string& image_id, const LowerLayers& layers);
 
   // Gives the root of `from`, whose container has ended, to `to`, which may be the same task.
   // Returns false, and changes nothing, if the container has added, changed or removed a file.

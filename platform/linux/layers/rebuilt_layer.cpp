@@ -7,7 +7,7 @@ Result<std::string_view> RebuiltLayer::next() {
     std::string().swap(segment_.bytes);  // frees it before the next one is allocated
     returned_bytes_ = 0;
     ES_TRY(const std::string encoded, frame(next_number_, may_omit));
-    auto segment = decode_frame(encoded, index_.get());
+    auto segment = decode_frame(encoded, chunks_ ? &*chunks_ : nullptr);
     if (segment.ok()) {
       segment_ = std::move(*segment);
       ++next_number_;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "platform/linux/layers/byte_source.h"
@@ -14,7 +15,9 @@ namespace es::layers {
 class RebuiltLayer : public ByteSource {
  public:
   // `index` may be null if no frame omits chunks.
-  explicit RebuiltLayer(std::shared_ptr<const ChunkIndex> index) : index_(std::move(index)) {}
+  explicit RebuiltLayer(std::shared_ptr<const ChunkIndex> index) : index_(std::move(index)) {
+    if (index_) chunks_.emplace(*index_);
+  }
 
   // Holds one segment. Errors: those of frame() and of decode_frame().
   Result<std::string_view> next() final;
@@ -26,6 +29,7 @@ class RebuiltLayer : public ByteSource {
 
  private:
   std::shared_ptr<const ChunkIndex> index_;
+  std::optional<ChunkReader> chunks_;
   uint64_t next_number_ = 0;
   Segment segment_;
   size_t returned_bytes_ = 0;  // of `segment_`

@@ -94,15 +94,6 @@ std::optional<std::string> RootedDir::real_path(const std::string& path) const {
   return std::move(cleaned).value();
 }
 
-std::string RootedDir::with_real_parents(const std::string& path) const {
-  for (std::string parent = parent_path(path); !parent.empty(); parent = parent_path(parent)) {
-    if (open_directory(root_.get(), parent)) break;  // it has no links
-    if (const auto real = real_path(parent))
-      return clean(*real + path.substr(parent.size())).value_or(path);
-  }
-  return path;
-}
-
 Result<RootedDir::Location> RootedDir::locate(const std::string& path) const {
   ES_TRY(os::FileHandle parent, directory(parent_path(path)));
   return Location{std::move(parent), name_of(path)};

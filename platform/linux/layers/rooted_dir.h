@@ -49,8 +49,6 @@ class RootedDir {
   // Returns the cleaned path without symbolic links of the same file; nothing if there is no such
   // file. It follows links as if this directory were "/".
   std::optional<std::string> real_path(const std::string& path) const;
-  // Applies real_path() to the parents of a cleaned path, as far as they exist.
-  std::string with_real_parents(const std::string& path) const;
 
   int descriptor() const { return root_.get(); }
 

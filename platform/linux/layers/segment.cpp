@@ -183,17 +183,16 @@ Result<SparseSegment> decode_sparse_frame(std::string_view frame) {
   return sparse;
 }
 
-Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index) {
+Result<Segment> decode_frame(std::string_view frame, ChunkReader* chunks) {
   ES_TRY(SparseSegment sparse, decode_sparse_frame(frame));
   if (sparse.chunk_list.empty()) return std::move(sparse.segment);
   const Error missing = not_found(
       "a file that was left out of the layer is not on this node, or has changed on its disk");
-  if (index == nullptr) return missing;
-  ChunkIndex::Reader reader(*index);
+  if (chunks == nullptr) return missing;
   std::string_view hashes = sparse.chunk_list;
   for (const Segment::Chunk& chunk : std::exchange(sparse.segment.chunks, {})) {
     const uint64_t hash = read_big_endian(hashes.substr(0, kChunkHashBytes));
-    if (!reader.read(hash, &sparse.segment.bytes[chunk.offset], chunk.size)) return missing;
+    if (!chunks->read(hash, &sparse.segment.bytes[chunk.offset], chunk.size)) return missing;
     hashes.remove_prefix(kChunkHashBytes);
   }
   return std::move(sparse.segment);

@@ -88,11 +88,11 @@ std::string zstd_compress(std::string_view bytes);
 // Errors: kInvalid if `frame` is no such frame, or has more than `max_bytes` of content.
 Result<std::string> zstd_decompress(std::string_view frame, size_t max_bytes);
 
-class ChunkIndex;
+class ChunkReader;
 
-// Returns the segment of an untrusted frame. `index` supplies the omitted chunks, and may be null.
+// Returns the segment of an untrusted frame. `chunks` supplies the omitted chunks, and may be null.
 // Errors: kInvalid if the frame is damaged; kNotFound if an omitted chunk is not in the index, or
 // is no longer on the disk as it was. Then a frame without omissions helps.
-Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index);
+Result<Segment> decode_frame(std::string_view frame, ChunkReader* chunks);
 
 }  // namespace es::layers

@@ -2,17 +2,14 @@
 
 #include <algorithm>
 
-#include "platform/linux/layers/layer_unpacker.h"
-
 namespace es::layers {
 
 namespace {
 
-// Bounds the checkpoints. Above what LayerLimits::max_bytes and the tar-split metadata allow.
-constexpr uint64_t kMaxSegments = (uint64_t{16} << 30) / kSegmentBytes;
+constexpr uint64_t kMaxSegments = kMaxArchiveBytes / kSegmentBytes + 1;
 
 struct FileRange {
-  std::string path;
+  TarSplitReader::Step step;
   uint64_t file_offset = 0;
   size_t segment_offset = 0;
   size_t size = 0;
@@ -24,25 +21,15 @@ uint64_t border_in(const TarSplitReader::Step& step, uint64_t offset, uint64_t b
   return border <= offset ? 0 : std::min((border - offset + unit - 1) / unit * unit, step.size);
 }
 
-Error not_unpacked_yet() { return unavailable("this part of the layer is not unpacked yet"); }
-
 }  // namespace
 
-Result<std::unique_ptr<SegmentReader>> SegmentReader::open_unfinished(
-    const std::string& directory) {
-  UnpackedLayer layer;
-  layer.directory = directory;
-  auto steps = TarSplitReader::open(directory, layer.tar_split_path());
-  if (!steps.ok()) return not_unpacked_yet();
-  return std::make_unique<SegmentReader>(std::move(*steps), false);
-}
-
-// The unpacker writes the metadata and each file from start to end. So whatever can be read of an
-// unfinished layer is final.
+// Whatever can be read of an unfinished layer is final, because an extent gets its position only
+// when its bytes are there.
 Result<Segment> SegmentReader::read(uint64_t number) {
   auto segment = assemble(std::min(number, kMaxSegments));
+  steps_.release_buffers();
   if (is_complete_ || (segment.ok() && !segment->is_last)) return segment;
-  return not_unpacked_yet();
+  return unavailable("this part of the layer is not written yet");
 }
 
 Result<Segment> SegmentReader::assemble(uint64_t number) {
@@ -66,22 +53,23 @@ Result<Segment> SegmentReader::assemble(uint64_t number) {
     if (size == 0) continue;
     const size_t at = segment.bytes.size();
     segment.bytes.resize(at + size);
-    if (step.is_file) {
-      ranges.push_back({step.text, from, at, size});
-    } else if (from < step.text.size()) {
-      step.text.copy(&segment.bytes[at], size, static_cast<size_t>(from));
-    }
+    if (step.is_file)
+      ranges.push_back({step, from, at, size});
+    else
+      ES_CHECK(steps_.read(step, from, &segment.bytes[at], size));
   }
   if (segment.is_last && !is_complete_) return segment;
-  // The last file first: if the segment is not unpacked yet, this fails before the others are read.
-  for (size_t i = ranges.size(); i-- > 0;) {
-    const FileRange& range = ranges[i];
-    if (pread(steps_.open_file(range.path).get(), &segment.bytes[range.segment_offset], range.size,
-              static_cast<off_t>(range.file_offset)) != static_cast<ssize_t>(range.size))
-      return corrupt("cannot read " + range.path + " in a layer");
+  // If the segment is not written yet, its last byte fails before all others are decompressed.
+  if (!is_complete_ && !ranges.empty()) {
+    char byte = 0;
+    const FileRange& last = ranges.back();
+    ES_CHECK(steps_.read(last.step, last.file_offset + last.size - 1, &byte, 1));
   }
-  for (const FileRange& range : ranges)
+  for (const FileRange& range : ranges) {
+    ES_CHECK(steps_.read(range.step, range.file_offset, &segment.bytes[range.segment_offset],
+                         range.size));
     segment.add_chunks(range.segment_offset, range.segment_offset + range.size);
+  }
   return segment;
 }
 

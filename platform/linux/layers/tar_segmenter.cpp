@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "platform/linux/layers/layer_limits.h"
 #include "platform/linux/layers/rooted_dir.h"
 
 namespace es::layers {
@@ -33,11 +34,10 @@ Status TarSegmenter::advance() {
   state_ = has_entry ? State::kContent : State::kPadding;
   if (!has_entry) return {};
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
-  replaces_file_ = replaces_file_ || paths_.contains(chunk_hash(path));
+  if (entry.size > LayerLimits().max_bytes) return over_limit("a layer is larger than 8 GiB");
   const bool is_whiteout = path.compare(path.rfind('/') + 1, 4, ".wh.") == 0;
   if (entry.kind != TarEntry::Kind::kFile || entry.offset == 0 || entry.size == 0 || is_whiteout)
     return {};
-  paths_.insert(chunk_hash(path));
   files_.push_back({entry.offset, entry.offset + entry.size});
   return {};
 }

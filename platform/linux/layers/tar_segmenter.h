@@ -1,10 +1,9 @@
 #pragma once
 // TarSegmenter: cuts the tar archive of a layer into segments (segment.h) without unpacking it. It
-// finds the same chunks as a node that has unpacked the layer.
+// finds the same chunks as a node that has stored the layer.
 
 #include <cstdint>
 #include <deque>
-#include <set>
 #include <string>
 
 #include "platform/linux/layers/segment.h"
@@ -16,10 +15,8 @@ class TarSegmenter final : private ByteSource {
  public:
   explicit TarSegmenter(ByteSource& tar) : tar_(&tar) {}
 
-  // Pre: no earlier segment was the last one. Errors: kInvalid; those of the source.
+  // Pre: no earlier segment was the last one. Errors: kInvalid, kLimit; those of the source.
   Result<Segment> next_segment();
-  // True if an entry so far has had the path of an earlier file. A node has lost that file.
-  bool replaces_file() const { return replaces_file_; }
 
  private:
   struct Range {
@@ -37,8 +34,6 @@ class TarSegmenter final : private ByteSource {
   uint64_t offset_ = 0;        // of `buffer_` in the archive
   uint64_t parsed_bytes_ = 0;  // `files_` has all contents that begin before this offset
   std::deque<Range> files_;    // contents that are not in a segment yet
-  std::set<uint64_t> paths_;   // hashes of the paths of all files
-  bool replaces_file_ = false;
 };
 
 }  // namespace es::layers

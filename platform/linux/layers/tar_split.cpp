@@ -1,23 +1,18 @@
 #include "platform/linux/layers/tar_split.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <algorithm>
+#include <utility>
 
 #include "core/base/big_endian.h"
 #include "core/wire/image_exchange.h"
-#include "platform/linux/layers/object_store.h"
-#include "platform/linux/os/file.h"
-#include "platform/linux/os/open_inside.h"
-#include "platform/linux/os/os_error.h"
 
 namespace es::layers {
 
 namespace {
 
 constexpr uint64_t kFileStep = 0x8000;  // the highest bit of the text's size
-// Bounds what a hostile layer can write outside its files. Leaves about one tar header for each of
+constexpr size_t kStepHeaderBytes = 2 + 6;
+// Bounds what a hostile layer can write outside its files. Leaves about two tar headers for each of
 // LayerLimits::max_entries.
 constexpr uint64_t kMaxTarSplitBytes = 512 << 20;
 // This many zeros end the text of a step. Must exceed the 8 bytes that a new step costs.
@@ -26,22 +21,35 @@ constexpr char kZeroRun[12] = {};
 }  // namespace
 
 Result<std::string_view> TarSplitWriter::next() {
-  describe_until(chunk_offset_ + chunk_.size());
+  describe_until(bytes());
   chunk_offset_ += std::exchange(chunk_, {}).size();
-  written_bytes_ += steps_.size();
-  if (written_bytes_ > kMaxTarSplitBytes)
+  if (step_bytes_ > kMaxTarSplitBytes)
     return over_limit("the layer has more than 512 MiB outside its regular files");
-  if (before_write) ES_CHECK(before_write(steps_.size()));
-  if (!os::write_all(file_.get(), std::exchange(steps_, {}))) return os::os_error("cannot write");
+  // Zeros between the entries cost no steps.
+  if (chunk_offset_ > max_bytes_)
+    return over_limit("the archive of the layer has more than " + std::to_string(max_bytes_ >> 20) +
+                      " MiB");
+  ES_CHECK(write_records());
   ES_TRY(chunk_, tar_->next());
+  if (chunk_.empty()) {
+    end_record();
+    ES_CHECK(write_records());
+  }
   return chunk_;
 }
 
-void TarSplitWriter::add_file(const std::string& path, uint64_t offset, uint64_t size) {
-  const bool is_here = offset >= described_ && offset <= chunk_offset_ + chunk_.size();
-  if (!is_here || size == 0 || size >> 48 != 0) return;
+Status TarSplitWriter::write_records() {
+  for (const std::string& record : std::exchange(records_, {}))
+    ES_CHECK(recipe_->add_record(record));
+  return {};
+}
+
+void TarSplitWriter::add_file(uint32_t first_extent, uint64_t offset, uint64_t size) {
+  if (offset < described_ || offset > bytes()) return;
   describe_until(offset);
-  add_step(kFileStep, path, size);
+  std::string text;
+  append_big_endian(first_extent, 4, text);
+  add_step(kFileStep, text, size);
 }
 
 void TarSplitWriter::describe_until(uint64_t offset) {
@@ -53,110 +61,80 @@ void TarSplitWriter::describe_until(uint64_t offset) {
   }
 }
 
+// A record ends with each segment, so that other nodes can get that one.
 void TarSplitWriter::add_step(uint64_t flags, std::string_view text, uint64_t size) {
+  if (steps_.size() + kStepHeaderBytes + text.size() > kMaxRecordBytes) end_record();
   append_big_endian(flags | text.size(), 2, steps_);
   append_big_endian(size, 6, steps_);
   steps_ += text;
+  step_bytes_ += kStepHeaderBytes + text.size();
+  const uint64_t segment = described_ / kSegmentBytes;
   described_ += size;
+  if (described_ / kSegmentBytes != segment) end_record();
 }
 
-Result<TarSplitReader> TarSplitReader::open(const std::string& directory,
-                                            const std::string& tar_split) {
-  TarSplitReader reader;
-  ES_TRY(reader.directory_, os::open_file(directory, O_RDONLY | O_DIRECTORY));
-  reader.file_.reset(std::fopen(tar_split.c_str(), "re"));
-  if (reader.file_) return reader;
-  if (errno != ENOENT) return os::os_error("cannot open " + tar_split);
-  return not_found("the tar-split metadata of a layer is missing; load or pull the image again");
+void TarSplitWriter::end_record() {
+  if (!steps_.empty()) records_.push_back(std::exchange(steps_, {}));
 }
 
 Result<bool> TarSplitReader::next(Step& step) {
-  char head[8] = {};
-  const size_t got = std::fread(head, 1, sizeof head, file_.get());
-  if (got == 0 && std::feof(file_.get()) != 0) return false;
-  const uint64_t first = read_big_endian({head, 2});
+  if (record_position_ != position_.record) {
+    uint64_t end = position_.record;
+    ES_TRY(record_, recipe_.read_record(end));
+    record_position_ = position_.record;
+    record_end_ = end;
+  }
+  if (record_.empty()) return false;
+  const std::string_view rest = std::string_view(record_).substr(position_.offset);
+  const uint64_t first = read_big_endian(rest.substr(0, 2));
+  const auto text_bytes = static_cast<size_t>(first % kFileStep);
+  if (rest.size() < kStepHeaderBytes + text_bytes) return corrupt("a step of a layer is damaged");
   step.is_file = first >= kFileStep;
-  step.text.resize(first % kFileStep);
-  step.size = read_big_endian({head + 2, 6});
-  position_ += sizeof head + step.text.size();
-  if (got == sizeof head &&
-      std::fread(step.text.data(), 1, step.text.size(), file_.get()) == step.text.size())
-    return true;
-  return corrupt("the tar-split metadata of a layer is damaged");
+  step.size = read_big_endian(rest.substr(2, 6));
+  step.text = rest.substr(kStepHeaderBytes, text_bytes);
+  position_.offset += kStepHeaderBytes + text_bytes;
+  if (position_.offset == record_.size()) position_ = {record_end_};
+  return true;
 }
 
-void TarSplitReader::seek(uint64_t position) {
-  position_ = position;
-  fseeko(file_.get(), static_cast<off_t>(position), SEEK_SET);
-}
-
-// A later entry may have replaced the file by a link, a fifo, or the device node of this node's
-// disk. Even opening a device can have effects, so the type is checked first.
-os::FileHandle TarSplitReader::open_file(const std::string& path) const {
-  const os::FileHandle found = os::open_inside(directory_.get(), path, O_PATH, os::Links::kRefused);
-  struct stat info{};
-  if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode) || info.st_size == 0)
-    return {};
-  constexpr int kFlags = O_RDONLY | O_NOATIME | O_CLOEXEC;
-  os::FileHandle file(::open(found.proc_path().c_str(), kFlags));
-  const std::string object = object_of(file.get());
-  if (object.empty()) return file;
-  return os::FileHandle(openat(directory_.get(), object.c_str(), kFlags));
-}
-
-Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& directory,
-                                                         const std::string& tar_split) {
-  auto archive = std::make_unique<LayerArchive>();
-  ES_TRY(archive->steps_, TarSplitReader::open(directory, tar_split));
-  return archive;
-}
-
-// Returns false at the end.
-Result<bool> LayerArchive::find_step() {
-  if (done_bytes_ < step_.size) return true;
-  step_.size = done_bytes_ = 0;
-  file_ = {};
-  return steps_.next(step_);
-}
-
-// Pre: `to` is filled with zeros.
-Status LayerArchive::read_step(char* to, size_t size) {
-  const uint64_t offset = std::exchange(done_bytes_, done_bytes_ + size);
-  if (!step_.is_file) {
-    if (offset < step_.text.size()) step_.text.copy(to, size, offset);
+Status TarSplitReader::read(const Step& step, uint64_t offset, char* to, size_t size) {
+  if (!step.is_file) {
+    if (offset < step.text.size()) step.text.copy(to, size, static_cast<size_t>(offset));
     return {};
   }
-  if (!file_) file_ = steps_.open_file(step_.text);
-  if (pread(file_.get(), to, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size))
-    return {};
-  return corrupt("cannot read " + step_.text + " in a layer");
+  const auto first_extent = static_cast<uint32_t>(read_big_endian(step.text));
+  for (size_t done = 0; done < size;) {
+    const auto number = static_cast<uint32_t>((offset + done) / kPackBlockBytes);
+    ES_TRY(const Extent extent, recipe_.extent(first_extent + number));
+    ES_TRY(const std::string_view bytes, packs_.read(extent, extent_bytes(step.size, number)));
+    done +=
+        bytes.copy(to + done, size - done, static_cast<size_t>((offset + done) % kPackBlockBytes));
+  }
+  return {};
+}
+
+void TarSplitReader::release_buffers() {
+  packs_.release_buffers();
+  std::string().swap(record_);
+  record_position_ = UINT64_MAX;
 }
 
 Result<std::string_view> LayerArchive::next() {
   chunk_.assign(wire::kBlobChunkBytes, '\0');
   size_t filled = 0;
   while (filled < chunk_.size()) {
-    ES_TRY(const bool has_more, find_step());
-    if (!has_more) break;
+    if (done_bytes_ == step_.size) {
+      ES_TRY(const bool has_step, steps_.next(step_));
+      if (!has_step) break;
+      done_bytes_ = 0;
+    }
     const auto size =
         static_cast<size_t>(std::min<uint64_t>(chunk_.size() - filled, step_.size - done_bytes_));
-    ES_CHECK(read_step(chunk_.data() + filled, size));
+    ES_CHECK(steps_.read(step_, done_bytes_, chunk_.data() + filled, size));
+    done_bytes_ += size;
     filled += size;
   }
   return std::string_view(chunk_.data(), filled);
-}
-
-Result<LayerArchive::Sizes> LayerArchive::skip(uint64_t bytes) {
-  Sizes skipped;
-  while (skipped.archive_bytes < bytes) {
-    ES_TRY(const bool has_more, find_step());
-    if (!has_more) break;
-    const uint64_t size = std::min(bytes - skipped.archive_bytes, step_.size - done_bytes_);
-    done_bytes_ += size;
-    skipped.archive_bytes += size;
-    if (step_.is_file) skipped.content_bytes += size;
-  }
-  return skipped;
 }
 
 }  // namespace es::layers

@@ -1,49 +1,56 @@
 #pragma once
-// Tar-split metadata turns an unpacked layer into its tar archive again, byte for byte. So a node
+// Tar-split metadata turns a stored layer into its tar archive again, byte for byte. So a node
 // can pass a layer on under its digest without storing it twice. The idea is that of
 // github.com/vbatts/tar-split; the format is not.
 //
-// The metadata is a list of steps: the sizes of a text (2 bytes) and of the output (6 bytes), then
-// the text. If the highest bit is set, the text is the path of a file with the output. Otherwise,
-// the output is the text and zeros.
+// The metadata is a list of steps in the first records of a recipe: the sizes of a text (2 bytes)
+// and of the output (6 bytes), then the text. If the highest bit is set, the output is a file, and
+// the text is the number of its first extent. Otherwise, the output is the text and zeros.
 
 #include <cstdint>
-#include <cstdio>
-#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "platform/linux/layers/byte_source.h"
-#include "platform/linux/os/file_handle.h"
+#include "platform/linux/layers/recipe.h"
 
 namespace es::layers {
+
+// The archive of a layer may have twice LayerLimits::max_bytes, which leaves room for its headers.
+constexpr uint64_t kMaxArchiveBytes = uint64_t{16} << 30;
 
 // Passes on a tar archive, and writes its tar-split metadata. Errors: kIo, kLimit.
 class TarSplitWriter final : public ByteSource {
  public:
-  TarSplitWriter(ByteSource& tar, os::FileHandle file) : tar_(&tar), file_(std::move(file)) {}
+  // Pre: `max_bytes` of the archive is at most kMaxArchiveBytes.
+  TarSplitWriter(ByteSource& tar, RecipeWriter& recipe, uint64_t max_bytes)
+      : tar_(&tar), recipe_(&recipe), max_bytes_(max_bytes) {}
 
   Result<std::string_view> next() override;
-  // These bytes of the archive will be in the layer's file `path`. Call it before reading them.
-  void add_file(const std::string& path, uint64_t offset, uint64_t size);
-
-  // Called before `bytes` bytes of metadata are written; may be empty. next() returns its error.
-  std::function<Status(uint64_t bytes)> before_write;
+  // These bytes of the archive will be in consecutive extents. Call it before reading them.
+  void add_file(uint32_t first_extent, uint64_t offset, uint64_t size);
+  // Of the archive, so far.
+  uint64_t bytes() const { return chunk_offset_ + chunk_.size(); }
 
  private:
   void describe_until(uint64_t offset);
   void add_step(uint64_t flags, std::string_view text, uint64_t size);
+  void end_record();
+  Status write_records();
 
   ByteSource* tar_;
-  os::FileHandle file_;
+  RecipeWriter* recipe_;
+  uint64_t max_bytes_;
   std::string_view chunk_;  // the last one
   uint64_t chunk_offset_ = 0;
-  uint64_t described_ = 0;  // offset; may be beyond the chunk
-  std::string steps_;       // not written yet
-  uint64_t written_bytes_ = 0;
+  uint64_t described_ = 0;            // offset; may be beyond the chunk
+  std::string steps_;                 // of the next record
+  std::vector<std::string> records_;  // not written yet
+  uint64_t step_bytes_ = 0;           // of all steps
 };
 
-// Reads the steps of tar-split metadata, and opens the files that they name.
+// Reads the steps of tar-split metadata, and their output. Errors: those of Recipe and PackReader.
 class TarSplitReader {
  public:
   struct Step {
@@ -51,49 +58,45 @@ class TarSplitReader {
     std::string text;
     uint64_t size = 0;  // of the output
   };
-
-  // Errors: kNotFound, kIo.
-  static Result<TarSplitReader> open(const std::string& directory, const std::string& tar_split);
-
-  // Returns false at the end. Errors: kCorrupt.
-  Result<bool> next(Step& step);
-  // Of the next step, in bytes.
-  uint64_t position() const { return position_; }
-  void seek(uint64_t position);
-  // Returns an empty handle unless `path` is a regular file inside the layer, and has content.
-  os::FileHandle open_file(const std::string& path) const;
-
- private:
-  os::FileHandle directory_;
-  std::unique_ptr<FILE, int (*)(FILE*)> file_{nullptr, std::fclose};
-  uint64_t position_ = 0;
-};
-
-// The tar archive of an unpacked layer. It is wrong if a later entry has replaced a file, or if the
-// disk has changed one, so compare its digest. Errors: kNotFound, kCorrupt, kIo.
-class LayerArchive final : public ByteSource {
- public:
-  struct Sizes {
-    uint64_t archive_bytes = 0;
-    uint64_t content_bytes = 0;  // of its files
+  struct Position {
+    uint64_t record = 0;
+    size_t offset = 0;  // in its content
   };
 
-  static Result<std::unique_ptr<LayerArchive>> open(const std::string& directory,
-                                                    const std::string& tar_split);
+  TarSplitReader(Recipe recipe, std::string packs_dir)
+      : recipe_(std::move(recipe)), packs_(std::move(packs_dir)) {}
+
+  // Returns false at the end.
+  Result<bool> next(Step& step);
+  // Of the next step.
+  Position position() const { return position_; }
+  void seek(Position position) { position_ = position; }
+  // Copies `size` bytes of the step's output, from `offset` on. Pre: `to` is filled with zeros.
+  Status read(const Step& step, uint64_t offset, char* to, size_t size);
+  // Frees all buffers and the descriptors of the packs.
+  void release_buffers();
+
+ private:
+  Recipe recipe_;
+  PackReader packs_;
+  Position position_;
+  std::string record_;
+  uint64_t record_position_ = UINT64_MAX;
+  uint64_t record_end_ = 0;
+};
+
+// The tar archive of a stored layer. Errors: kCorrupt, kIo.
+class LayerArchive final : public ByteSource {
+ public:
+  explicit LayerArchive(TarSplitReader steps) : steps_(std::move(steps)) {}
 
   // All chunks but the last have wire::kBlobChunkBytes.
   Result<std::string_view> next() override;
-  // Skips that many bytes, or the rest, without reading files. Returns what it has skipped.
-  Result<Sizes> skip(uint64_t bytes);
 
  private:
-  Result<bool> find_step();
-  Status read_step(char* to, size_t size);
-
   TarSplitReader steps_;
   TarSplitReader::Step step_;
   uint64_t done_bytes_ = 0;  // of `step_`
-  os::FileHandle file_;      // of `step_`
   std::string chunk_;
 };
 

@@ -67,7 +67,7 @@ void save_images(const CallPtr& call) {
 }
 
 uint64_t layer_bytes(const layers::LayerStore& store, const std::string& diff_id) {
-  return store.layer_sizes(diff_id).value_or({}).content_bytes;
+  return store.layer_summary(diff_id).value_or({}).content_bytes;
 }
 
 // The newest step first.

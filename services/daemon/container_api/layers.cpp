@@ -90,13 +90,15 @@ std::set<std::string> names_in_use(const state::Tables& tables) {
 }
 
 void reply_layers(const CallPtr& call, bool has_base) {
-  reply_later(call, [has_base, wants_chunks = call->flag("chunks"), rehashes = call->flag("rehash"),
+  reply_later(call, [has_base, wants_chunks = call->flag("chunks"), verifies = call->flag("rehash"),
                      &store = context_of(call).store](const loop::Job& job) {
-    if (rehashes) store.forget_chunk_hashes();
-    const std::vector<std::string> diff_ids = store.list_layers();
-    const auto may_continue = [&job] { return job.cancellation().check().ok(); };
-    const std::string hashes =
-        wants_chunks ? store.chunk_index(diff_ids, may_continue)->hashes() : "";
+    std::vector<std::string> diff_ids = store.list_layers();
+    if (verifies) {
+      for (const std::string& one : diff_ids) (void)store.verify_layer(one, job.cancellation());
+    }
+    const std::string hashes = wants_chunks ? store.chunk_index(diff_ids)->hashes() : "";
+    // A damaged layer is sent again, but without the chunks that are intact.
+    for (const std::string& damaged : store.damaged_layers()) std::erase(diff_ids, damaged);
     return Json{{"HasBase", has_base}, {"Layers", diff_ids}, {"Chunks", base64(hashes)}};
   });
 }

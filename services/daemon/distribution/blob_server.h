@@ -32,9 +32,9 @@ class BlobServer final : public BlobClient::Listener {
     Announcement(const Announcement&) = delete;
     Announcement& operator=(const Announcement&) = delete;
 
-    // More of the layer is unpacked. Cheap.
+    // More of the layer is written. Cheap.
     void advance();
-    // The layer is unpacked and verified.
+    // The layer is written and verified.
     void complete();
 
    private:

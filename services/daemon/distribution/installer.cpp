@@ -1,7 +1,9 @@
 #include "services/daemon/distribution/installer.h"
 
 #include <algorithm>
+#include <atomic>
 
+#include "platform/linux/layers/layer_packer.h"
 #include "services/shared/images/reference.h"
 
 namespace es::daemon::distribution {
@@ -38,9 +40,9 @@ class Installer::ProgressSource final : public layers::ByteSource {
   Result<std::string_view> next() override {
     if (std::max(progress_.done_bytes, progress_.total_bytes) > layers::LayerLimits().max_bytes)
       return over_limit("it is larger than 8 GiB");
-    announcement_.advance();  // the last chunk is unpacked
+    announcement_.advance();  // earlier chunks have been written meanwhile
     ES_TRY(const std::string_view chunk, from_->next());
-    progress_.done_bytes += chunk.size();
+    done_bytes_ = progress_.done_bytes += chunk.size();
     if (progress_.done_bytes > max_bytes_) return invalid("it is larger than its manifest says");
     if (const Instant now = os::steady_now(); now >= next_report_) {
       next_report_ = now + milliseconds(100);
@@ -49,7 +51,8 @@ class Installer::ProgressSource final : public layers::ByteSource {
     return chunk;
   }
 
-  uint64_t done_bytes() const { return progress_.done_bytes; }
+  // May be called from any thread.
+  uint64_t done_bytes() const { return done_bytes_; }
 
  private:
   void report() {
@@ -67,6 +70,7 @@ class Installer::ProgressSource final : public layers::ByteSource {
   std::unique_ptr<layers::ByteSource> from_;
   uint64_t max_bytes_;
   ports::LayerProgress progress_;
+  std::atomic<uint64_t> done_bytes_ = 0;
   uint64_t done_before_bytes_;  // of the image
   Instant next_report_;
 };
@@ -125,7 +129,7 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
   for (const std::string& manifest : remote.planned.manifests) announce(manifest);
   std::vector<images::LayerBlob> missing;
   for (const images::LayerBlob& blob : remote.layers) {
-    const bool exists = store.layer_archive(blob.diff_id).ok();
+    const bool exists = store.has_intact_layer(blob.diff_id);
     request.on_progress({blob.digest, exists ? Step::kExists : Step::kWaiting});
     if (exists) continue;
     missing.push_back(blob);
@@ -145,7 +149,7 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
     if (done_bytes > 0) set_done_bytes(installation, done_bytes);
   }
   for (const images::LayerBlob& blob : remote.layers) {
-    ES_TRY(const auto sizes, store.layer_sizes(blob.diff_id));
+    ES_TRY(const auto sizes, store.layer_summary(blob.diff_id));
     remote.planned.image.size_bytes += static_cast<int64_t>(sizes.content_bytes);
   }
   return images_.change_and_wait([&](images::ImageLibrary& library) -> Status {
@@ -157,7 +161,7 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
 // The images of a stack often have the same base. Only one job fetches it.
 Status Installer::fetch_exclusively(Installation& installation, const images::LayerBlob& blob) {
   const Request& request = installation.request;
-  if (images_.store().layer_archive(blob.diff_id).ok()) return {};
+  if (images_.store().has_intact_layer(blob.diff_id)) return {};
   // A job takes its lock only after its source has taken its own. Otherwise, two nodes that are
   // each other's source for two images could wait for each other.
   ES_CHECK(request.source.await_layer(blob));
@@ -168,7 +172,7 @@ Status Installer::fetch_exclusively(Installation& installation, const images::La
   };
   while (!try_acquire()) ES_CHECK(request.job.cancellation().sleep(milliseconds(50)));
   Status fetched =
-      images_.store().layer_archive(blob.diff_id).ok() ? Status() : fetch(installation, blob);
+      images_.store().has_intact_layer(blob.diff_id) ? Status() : fetch(installation, blob);
   // Two different chunks can have the same hash.
   if (!fetched.ok() && fetched.error().code == Errc::kInvalid && request.source.disable_delta())
     fetched = fetch(installation, blob);
@@ -180,10 +184,9 @@ Status Installer::fetch_exclusively(Installation& installation, const images::La
 Status Installer::fetch(Installation& installation, const images::LayerBlob& blob) {
   const Request& request = installation.request;
   layers::LayerLimits limits;
-  limits.objects = images_.store().objects_for_new_layers();
-  ES_TRY(layers::TemporaryDirectory temporary, images_.store().make_temporary());
-  ES_TRY(const std::string directory, temporary.add_directory());
-  BlobServer::Announcement announcement(server_, {blob.diff_id, {}, directory});
+  ES_TRY(const auto files, images_.store().begin_layer());
+  BlobServer::Announcement announcement(server_,
+                                        {blob.diff_id, {}, files->recipe_path, files->extents});
   ProgressSource source(*this, installation, blob, announcement);
   // Nothing is verified yet, so only a size that the manifest explains may cost other images.
   limits.reclaim_space = [&] {
@@ -194,7 +197,8 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
                })
                .ok();
   };
-  ES_TRY(const layers::UnpackedLayer layer, layers::unpack_blob(source, directory, limits));
+  ES_TRY(const layers::PackedLayer layer,
+         layers::pack_blob(source, images_.store(), files, limits));
   // Other nodes send the tar archive, not the registry's blob.
   const bool is_blob = layer.blob_digest == blob.digest || layer.blob_digest == blob.diff_id;
   if (!is_blob || layer.diff_id != blob.diff_id)

@@ -44,7 +44,7 @@ Result<std::string> PartReader::read(const PartKey& key) {
       return chunk_of(document, key.position);
     }
     case wire::BlobPart::kPresence:
-      if (source.directory.empty()) ES_CHECK(store_.layer_archive(key.digest));
+      if (source.recipe_path.empty()) ES_CHECK(store_.layer_summary(key.digest));
       return std::string();
     case wire::BlobPart::kChunkList:
     case wire::BlobPart::kFrame:
@@ -56,7 +56,7 @@ Result<std::string> PartReader::read(const PartKey& key) {
 Result<std::string> PartReader::read_segment(const PartKey& key, const Arrival& source) {
   OpenLayer layer{source};
   const auto open = std::ranges::find_if(open_, [&](const OpenLayer& one) {
-    return one.source.digest == source.digest && one.source.directory == source.directory &&
+    return one.source.digest == source.digest && one.source.recipe_path == source.recipe_path &&
            one.source.is_complete == source.is_complete;
   });
   if (open != open_.end()) {
@@ -77,13 +77,11 @@ Result<std::string> PartReader::read_segment(const PartKey& key, const Arrival& 
 // A complete layer is read before it is synced, so that the next node does not wait for this card.
 Result<std::unique_ptr<layers::SegmentReader>> PartReader::open_segments(
     const Arrival& source) const {
-  if (source.directory.empty()) return store_.layer_segments(source.digest);
-  if (!source.is_complete) return layers::SegmentReader::open_unfinished(source.directory);
-  layers::UnpackedLayer unpacked;
-  unpacked.directory = source.directory;
-  auto steps = layers::TarSplitReader::open(unpacked.directory, unpacked.tar_split_path());
-  if (!steps.ok()) return unavailable("the layer is being moved into the store");
-  return std::make_unique<layers::SegmentReader>(std::move(*steps), true);
+  if (source.recipe_path.empty()) return store_.layer_segments(source.digest);
+  auto recipe = layers::Recipe::open_unfinished(source.recipe_path, source.extents);
+  if (!recipe.ok()) return unavailable("the layer has not begun, or is being moved into the store");
+  return std::make_unique<layers::SegmentReader>(
+      layers::TarSplitReader(std::move(*recipe), store_.packs_dir()), source.is_complete);
 }
 
 void PartReader::keep_open(OpenLayer layer) {

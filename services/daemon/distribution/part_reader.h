@@ -22,8 +22,10 @@ class PartReader {
   struct Arrival {
     std::string digest;
     std::string_view document = {};  // empty for a layer
-    std::string directory = {};      // to which unpack_blob() writes the layer
-    bool is_complete = false;        // the layer is unpacked and verified
+    // Those of the layers::NewLayer that is being written.
+    std::string recipe_path = {};
+    std::shared_ptr<const layers::ExtentTable> extents = {};
+    bool is_complete = false;  // the layer is written and verified
   };
 
   explicit PartReader(const layers::LayerStore& store) : store_(store) {}

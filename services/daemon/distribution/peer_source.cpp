@@ -132,18 +132,10 @@ Result<std::string> PeerSource::manifest(const std::string& digest) {
 }
 
 Status PeerSource::await_layer(const images::LayerBlob& blob) {
-  // The first index reads all stored layers, which takes longer than fetching a small one.
+  // To read all recipes takes longer than to fetch a small layer.
   const bool is_small = blob.size_bytes > 0 && blob.size_bytes < wire::kBlobChunkBytes;
   if (!index_ && !is_small) {
-    // On a card, this can take minutes, which must not count as a stall of the source.
-    Instant next_report = os::steady_now() + seconds(1);
-    index_ = store_.chunk_index({}, [&] {
-      if (const Instant now = os::steady_now(); now >= next_report) {
-        next_report = now + seconds(1);
-        selector_.received({}, 0);
-      }
-      return job_.cancellation().check().ok();
-    });
+    index_ = store_.chunk_index();
     if ((*index_)->empty()) index_->reset();
   }
   ES_CHECK(download({blob.diff_id, wire::BlobPart::kPresence}));

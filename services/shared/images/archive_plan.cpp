@@ -105,7 +105,7 @@ Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::stri
     const auto found = contents_->layers.find(path);
     if (found == contents_->layers.end())
       return invalid("layer \"" + paths[i] + "\" is in the manifest, but not in the archive");
-    const layers::UnpackedLayer& layer = found->second;
+    const layers::PackedLayer& layer = found->second;
     const bool blob_fits = digests.empty() || layer.blob_digest == digests[i];
     if (!blob_fits || layer.diff_id != diff_ids[i])
       return invalid("layer \"" + paths[i] + "\" does not match its digest");
@@ -373,17 +373,13 @@ void keep_allowed_names(const std::vector<std::string>& allowed, ports::Image& i
   });
 }
 
-Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
-                                       const Platform& node, const layers::ArchiveLimits& limits) {
-  ES_TRY(layers::TemporaryDirectory directory, store.make_temporary());
-  layers::ArchiveLimits options = limits;
-  options.layer.objects = store.objects_for_new_layers();
+Result<PackedArchive> pack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
+                                   const Platform& node, const layers::ArchiveLimits& limits) {
   ES_TRY(layers::ArchiveContents contents,
-         layers::read_whole_or_delta_archive(archive, store, options,
-                                             [&] { return directory.add_directory(); }));
+         layers::read_whole_or_delta_archive(archive, store, limits));
   ES_TRY(std::vector<PlannedImage> images, plan_images(contents, node));
   ES_CHECK(store.sync());
-  return UnpackedArchive{std::move(directory), std::move(contents), std::move(images)};
+  return PackedArchive{std::move(contents), std::move(images)};
 }
 
 }  // namespace es::images

@@ -19,7 +19,7 @@ struct PlannedImage {
   std::string config_text;
   // The manifests and indexes that lead from its digests to its configuration.
   std::vector<std::string> manifests;
-  std::vector<const layers::UnpackedLayer*> layers;  // lowest first; point into `contents`
+  std::vector<const layers::PackedLayer*> layers;  // lowest first; point into `contents`
 };
 
 // The variants for the platform `node` get the tags. `contents` must outlive the result. Errors: kInvalid,
@@ -30,18 +30,17 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
 // Removes each name of the image unless `allowed` has NAME@DIGEST with its ID, or with its index.
 void keep_allowed_names(const std::vector<std::string>& allowed, ports::Image& image);
 
-// UnpackedArchive: an image archive in the store's temporary directory, verified and durable. The
+// PackedArchive: an image archive whose layers are written, verified and durable. The
 // library only has to add it (ImageLibrary::add_images).
-struct UnpackedArchive {
-  layers::TemporaryDirectory directory;
-  layers::ArchiveContents contents;  // in that directory
+struct PackedArchive {
+  layers::ArchiveContents contents;
   std::vector<PlannedImage> images;  // their layers point into `contents`
 };
 
 // Reads the archive to its end. Can run on any thread: it calls only thread-safe functions of the
 // store. Accepts a delta archive, too. Errors: kInvalid, kLimit, kIo, kNotFound if the node lacks
 // what a delta archive omits; those of the source.
-Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
-                                       const Platform& node, const layers::ArchiveLimits& limits);
+Result<PackedArchive> pack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
+                                   const Platform& node, const layers::ArchiveLimits& limits);
 
 }  // namespace es::images

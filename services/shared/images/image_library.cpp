@@ -165,7 +165,7 @@ Result<std::vector<std::string>> ImageLibrary::try_add_images(
   std::vector<std::string> names;
   Index index = index_;
   for (const PlannedImage& one : planned) {
-    for (const layers::UnpackedLayer* layer : one.layers) ES_CHECK(store_.add_layer(*layer));
+    for (const layers::PackedLayer* layer : one.layers) ES_CHECK(store_.add_layer(*layer));
     for (const std::string& text : one.manifests)
       ES_CHECK(store_.put_blob(layers::digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));

@@ -26,7 +26,7 @@ class ImageLibrary {
 
   // A pull adds its layers one by one, so that the next attempt finds them. A layer without an
   // image stays until an image is removed or the daemon starts, or for as long as it is held.
-  Status add_layer(const layers::UnpackedLayer& layer) { return store_.add_layer(layer); }
+  Status add_layer(const layers::PackedLayer& layer) { return store_.add_layer(layer); }
   void hold(const std::vector<std::string>& diff_ids) {
     held_.insert(diff_ids.begin(), diff_ids.end());
   }

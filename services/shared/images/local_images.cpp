@@ -124,21 +124,42 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
     return options_.post(
         on_loop([done, image_id] { done(not_found("No such image: " + image_id)); }));
   }
-  std::vector<std::string> names;
-  for (const std::string& diff_id : image->layers)
-    names.push_back(layers::LayerStore::layer_name(diff_id));
   const uint64_t mount = ++mounts_;
   mounter_.start<std::string>(
-      [this, task, image_id, names = std::move(names)](const loop::Job&) {
-        auto rootfs = overlay_.mount(task, image_id, names);
+      [this, task, image_id, diff_ids = image->layers](const loop::Job&) {
+        const auto lower = store().mount_layers(diff_ids);
+        auto rootfs = lower.ok() ? overlay_.mount(task, image_id, *lower) : lower.error();
         if (!rootfs.ok()) (void)overlay_.unmount(task);  // removes an incomplete mount
         return rootfs;
       },
-      [this, task, mount, done](Result<std::string> rootfs) {
+      [this, task, image_id, mount, done](Result<std::string> rootfs) {
+        if (!rootfs.ok() && on_mount_failure_) on_mount_failure_(image_id);
         if (!rootfs.ok() && last_mount(task) == mount) used_.erase(task);
         done(std::move(rootfs));
       });
-  used_[task] = {image_id, mount};
+  used_[task] = {image_id, mount, is_damaged(*image)};
+}
+
+bool LocalImages::is_damaged(const ports::Image& image) const {
+  const std::set<std::string> damaged = store().damaged_layers();
+  return std::ranges::any_of(image.layers,
+                             [&](const std::string& one) { return damaged.contains(one); });
+}
+
+void LocalImages::mark_damaged_roots() {
+  for (auto& [task, use] : used_) {
+    const ports::Image* const image = find_image(use.image_id);
+    if (image != nullptr && is_damaged(*image)) use.is_damaged = true;
+  }
+}
+
+LocalImages::Root LocalImages::root_of(TaskId task) const {
+  const auto use = used_.find(task);
+  return use == used_.end() ? Root() : Root{use->second.image_id, use->second.is_damaged};
+}
+
+void LocalImages::collect_garbage() {
+  change([](ImageLibrary& library) { return library.collect_garbage(); }, [](const Status&) {});
 }
 
 uint64_t LocalImages::last_mount(TaskId task) const {
@@ -166,6 +187,9 @@ void LocalImages::remove_mount(TaskId task) {
 
 void LocalImages::reuse_if_unchanged(TaskId from, TaskId to,
                                      std::vector<std::string> mount_points) {
+  const Root root = root_of(from);
+  const ports::Image* const image = root.is_damaged ? find_image(root.image_id) : nullptr;
+  if (image != nullptr && !is_damaged(*image)) return unmount(from);  // it has been repaired
   mounter_.start(
       [this, from, to, paths = std::move(mount_points)](const loop::Job&) {
         return overlay_.reuse(from, to, paths) ? Status() : overlay_.unmount(from);
@@ -369,7 +393,7 @@ Result<std::vector<std::string>> LocalImages::read_load(
         .call<void>([this](const Done<void>& done) { evict_oldest(Reclaim::kUnneeded, done); })
         .ok();
   };
-  ES_TRY(UnpackedArchive archive, unpack_archive(source, library_.layers(), options_.node, limits));
+  ES_TRY(PackedArchive archive, pack_archive(source, library_.layers(), options_.node, limits));
   for (PlannedImage& planned : archive.images) {
     if (!allowed_names.empty()) keep_allowed_names(allowed_names, planned.image);
   }

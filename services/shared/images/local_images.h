@@ -118,6 +118,23 @@ class LocalImages final : public ports::Images {
   // `platform`. Do not keep the pointer.
   const ports::Image* find_digest(std::string_view digest, const Platform& platform) const;
 
+  // True if a layer of the image was found damaged (LayerStore::verify_layer()).
+  bool is_damaged(const ports::Image& image) const;
+  // Call this when a layer was found damaged. A task that has it mounted keeps the damaged copy even
+  // after a repair, until it starts again.
+  void mark_damaged_roots();
+  struct Root {
+    std::string image_id;  // empty: the task has no root file system
+    bool is_damaged = false;
+  };
+  Root root_of(TaskId task) const;
+  // Replaces the function that hears of an image that could not be mounted; it may be empty.
+  void watch_mount_failures(std::function<void(const std::string& image_id)> on_failure) {
+    on_mount_failure_ = std::move(on_failure);
+  }
+  // Removes what no image needs, such as the files of a layer that has been replaced.
+  void collect_garbage();
+
   // One message for each damaged file that was found at the start.
   const std::vector<std::string>& warnings() const { return warnings_; }
 
@@ -140,6 +157,7 @@ class LocalImages final : public ports::Images {
   struct Use {
     std::string image_id;
     uint64_t mount = 0;  // 0: mounted by an earlier daemon
+    bool is_damaged = false;
   };
 
   LocalImagesOptions options_;
@@ -151,6 +169,7 @@ class LocalImages final : public ports::Images {
   std::map<std::shared_ptr<layers::ChunkPipe>, uint64_t> loads_;  // with the IDs of their jobs
   ImageRetention retention_;
   std::function<void(std::vector<StoredImage>)> on_change_;
+  std::function<void(const std::string& image_id)> on_mount_failure_;
   uint64_t evictions_ = 0;
   std::vector<std::string> warnings_;
   // Posted functions do nothing once this is destroyed.

@@ -80,7 +80,7 @@ class SavedArchive final : public layers::TarWriter {
                   {"config", add_document("config.v1+json", config)},
                   {"layers", Json::array()}};
     for (const std::string& diff_id : image.layers) {
-      ES_TRY(const layers::LayerArchive::Sizes sizes, store_.layer_sizes(diff_id));
+      ES_TRY(const layers::RecipeSummary sizes, store_.layer_summary(diff_id));
       layer_sizes_[diff_id] = sizes.archive_bytes;
       manifest["layers"].push_back(descriptor_of("layer.v1.tar", diff_id, sizes.archive_bytes));
     }

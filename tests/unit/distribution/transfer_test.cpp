@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "core/base/prng.h"
+#include "platform/linux/layers/layer_packer.h"
 #include "platform/linux/loop/mailbox.h"
 #include "services/daemon/distribution/blob_server.h"
 #include "services/daemon/distribution/peer_source.h"
@@ -48,10 +49,10 @@ struct Peer final : ClusterLink, SourceSelector {
   void failed(NodeId, Error) override { sources.pop_front(); }
 
   Status store_layer(layers::ByteSource& tar, const std::string& diff_id) {
-    ES_TRY(layers::TemporaryDirectory temporary, store.make_temporary());
-    ES_TRY(const std::string directory, temporary.add_directory());
-    BlobServer::Announcement announcement(server, {diff_id, {}, directory});
-    ES_TRY(const auto layer, layers::unpack_blob(tar, directory, {}));
+    ES_TRY(const auto files, store.begin_layer());
+    BlobServer::Announcement announcement(server,
+                                          {diff_id, {}, files->recipe_path, files->extents});
+    ES_TRY(const auto layer, layers::pack_blob(tar, store, files, {}));
     if (layer.diff_id != diff_id) return invalid("mismatch");
     announcement.complete();
     return store.add_layer(layer);

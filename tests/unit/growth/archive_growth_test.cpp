@@ -2,10 +2,10 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/layers/archive_reader.h"
-#include "platform/linux/layers/layer_unpacker.h"
 #include "services/shared/images/archive_plan.h"
 #include "tests/unit/growth/cost.h"
 #include "tests/unit/images/archives.h"
+#include "tests/unit/linux_layers/stored_layers.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::growth {
@@ -18,11 +18,9 @@ using layers::TextSource;
 const Platform kNode{"amd64", "linux", ""};
 
 std::string refusal(const std::string& archive) {
-  const TempDir dir;
+  const layers::StoredLayers layers;
   TextSource source(archive);
-  int directories = 0;
-  auto contents = layers::read_archive(
-      source, {}, [&] { return Result<std::string>(dir.make(std::to_string(directories++))); });
+  auto contents = layers::read_archive(source, layers.store, {});
   REQUIRE(contents.ok());
   const auto planned = images::plan_images(*contents, kNode);
   return planned.ok() ? std::string() : planned.error().message;
@@ -37,8 +35,8 @@ TEST_CASE("files of an archive") {
     }
     return [archive = tar.finish()] {
       TextSource source(archive);
-      const auto contents = layers::read_archive(
-          source, {}, [] { return Result<std::string>(Error{Errc::kInvalid, "no layers here"}); });
+      const auto contents =
+          layers::read_archive(source, layers::LayerStore::for_reading("/nonexistent"), {});
       REQUIRE(contents.ok());
     };
   });
@@ -54,8 +52,7 @@ TEST_CASE("slow: entries of a layer") {
     }
     return [layer = tar.finish()] {
       const TempDir dir;
-      TextSource source(layer);
-      const auto unpacked = layers::unpack_layer(source, dir.path(), {});
+      const auto unpacked = layers::unpack(layer, dir.path());
       REQUIRE_MESSAGE(unpacked.ok(), unpacked.error().message);
     };
   });
@@ -67,8 +64,7 @@ TEST_CASE("an extended header of a layer") {
     const std::string layer = TarBuilder().pax({{key, value}}).file("file", "x").finish();
     return [layer] {
       const TempDir dir;
-      TextSource source(layer);
-      (void)layers::unpack_layer(source, dir.path(), {});
+      (void)layers::unpack(layer, dir.path());
     };
   };
 #ifndef ES_SYSTEM_LIBRARIES  // a known limit of that build (docs/BUILDING.md)

@@ -122,7 +122,8 @@ TEST_CASE("hostile layers in archives are refused, and the error names the layer
     for (int i = 0; i < 100; ++i) packed += gzip(std::string(1 << 20, '\0'));
     return packed;
   };
-  CHECK(contains(cannot_load(oci_archive({TestImage()}, bomb)), "times its size"));
+  Library store({.layer = {.max_bytes = 10 << 20}});
+  CHECK(contains(store.load(oci_archive({TestImage()}, bomb)).error().message, "more than 20 MiB"));
 }
 
 TEST_CASE("an archive that is cut off at any of 50 places is refused") {

@@ -1,11 +1,8 @@
 #pragma once
 // An ImageLibrary in a temporary directory.
 
-#include <fcntl.h>
-
 #include <doctest.h>
 
-#include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/file.h"
 #include "services/shared/images/image_library.h"
 #include "tests/unit/images/archives.h"
@@ -33,8 +30,8 @@ struct Library {
   void reopen() { library = open(dir.path()); }
   Result<std::vector<std::string>> load(const std::string& archive) {
     TextSource source(archive);
-    ES_TRY(const UnpackedArchive unpacked, unpack_archive(source, library.layers(), node, limits));
-    return library.add_images(unpacked.images);
+    ES_TRY(const PackedArchive packed, pack_archive(source, library.layers(), node, limits));
+    return library.add_images(packed.images);
   }
   std::string images_dir() const { return dir.path() + "/images"; }
 };
@@ -49,6 +46,7 @@ inline std::string cannot_load(const std::string& archive) {
   CHECK_FALSE(loaded.ok());
   CHECK(store.library.images().empty());
   CHECK(entries_in(store.images_dir() + "/layers") == 0);
+  CHECK(entries_in(store.images_dir() + "/packs") == 0);
   CHECK(entries_in(store.images_dir() + "/temporary") == 0);
   CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 0);
   return loaded.ok() ? "" : loaded.error().message;
@@ -58,10 +56,9 @@ inline bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-// Reads a file of an unpacked layer as overlayfs would: the content of a stub is in its object.
+// Pre: the layer is small, so that it has a plain directory.
 inline std::string read_layer_file(const std::string& layer, const std::string& path) {
-  const std::string object = layers::object_of(os::open_file(layer + path, O_RDONLY).value().get());
-  return os::read_small_file(object.empty() ? layer + path : layer + "/" + object).value();
+  return os::read_small_file(layer + path).value();
 }
 
 }  // namespace es::images

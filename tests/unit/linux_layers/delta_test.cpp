@@ -2,24 +2,20 @@
 
 #include <doctest.h>
 
+#include <thread>
+
 #include "core/base/prng.h"
 #include "platform/linux/layers/block_archive.h"
 #include "platform/linux/layers/block_archive_writer.h"
 #include "platform/linux/layers/delta_writer.h"
 #include "platform/linux/layers/rebuilt_layer.h"
 #include "platform/linux/layers/tar_segmenter.h"
+#include "tests/unit/linux_layers/stored_layers.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::layers {
 namespace {
-
-std::string incompressible(uint64_t seed, size_t size) {
-  Prng random(seed);
-  std::string bytes(size, '\0');
-  for (char& byte : bytes) byte = static_cast<char>(random.next());
-  return bytes;
-}
 
 // Versions differ in one small file, in the end of a large one, and in all names.
 std::string app_layer(int version) {
@@ -32,26 +28,10 @@ std::string app_layer(int version) {
       .finish();
 }
 
-struct StoredLayers {
-  std::string add(const std::string& tar) {
-    TextSource source(tar);
-    const UnpackedLayer layer = unpack_blob(source, temporary.add_directory().value(), {}).value();
-    REQUIRE(store.add_layer(layer).ok());
-    return layer.diff_id;
-  }
-  std::string path_in(const std::string& diff_id, const std::string& file) const {
-    return store.layers_dir() + "/" + LayerStore::layer_name(diff_id) + "/" + file;
-  }
-  Result<ArchiveContents> read(const std::string& archive) {
-    TextSource source(archive);
-    return read_whole_or_delta_archive(source, store, {},
-                                       [this] { return temporary.add_directory(); });
-  }
-
-  TempDir directory;
-  LayerStore store = LayerStore::open(directory.path()).value();
-  TemporaryDirectory temporary = store.make_temporary().value();
-};
+Result<ArchiveContents> read_into(const StoredLayers& node, const std::string& archive) {
+  TextSource source(archive);
+  return read_whole_or_delta_archive(source, node.store, {});
+}
 
 class TransferredLayer final : public RebuiltLayer {
  public:
@@ -144,81 +124,86 @@ TEST_CASE("a layer is rebuilt from the files of another one, even if those are d
     return layer.frame_bytes;
   };
   CHECK(transferred_bytes() < 1'000);
-  SUBCASE("a file has changed") {
-    std::ofstream(receiver.path_in(base, "v1/small")) << incompressible(3, 3'000);
-  }
-  SUBCASE("the cache is wrong") {
-    std::ofstream(receiver.directory.path() + "/recipes/" + base.substr(7) + ".chunks")
-        << incompressible(3, 333);
-  }
+  SUBCASE("a block is damaged") { damage(receiver.pack_path(base), 200'000); }
+  SUBCASE("the recipe is damaged") { damage(receiver.recipe_path(base), -12); }
   CHECK(transferred_bytes() > kSegmentBytes);
   REQUIRE(receiver.store.keep_only({}, {}).ok());
   CHECK(count_files(receiver.directory.path() + "/recipes") == 0);
 }
 
-TEST_CASE("a chunk index that was cancelled is neither shared nor saved") {
+TEST_CASE("the chunk index reads no content") {
   if (!is_root()) return;
   StoredLayers node;
-  node.add(app_layer(1));
-  int calls = 0;
-  const auto partial = node.store.chunk_index({}, [&] { return ++calls <= 3; });
-  CHECK(partial->hashes().size() == 3 * kChunkHashBytes);
+  std::filesystem::remove(node.pack_path(node.add(app_layer(1))));
   CHECK(node.store.chunk_index()->hashes().size() > 20 * kChunkHashBytes);
 }
 
-TEST_CASE("a layer cannot make a node send what is outside it") {
+TEST_CASE(
+    "a node sends a file that a later entry has replaced, and nothing from outside the layer") {
   if (!is_root()) return;
   // 1:5 is /dev/zero, which can be read like a disk.
   for (const TarBuilder::Header& replacement :
        {TarBuilder::Header{.name = "file", .type = '3', .device_major = 1, .device_minor = 5},
         {.name = "file", .type = '2', .target = "/etc/passwd"},
-        {.name = "file", .type = '6'}}) {
+        {.name = "file", .type = '6'},
+        {.name = "file"}}) {
     CAPTURE(replacement.type);
     StoredLayers node;
-    const std::string diff_id =
-        node.add(TarBuilder().file("file", std::string(40, 'x')).add(replacement).finish());
-    CHECK(node.store.layer_segments(diff_id).value()->read(0).error().code == Errc::kCorrupt);
-    CHECK_FALSE(skip_all(*node.store.layer_archive(diff_id).value()).ok());
-    CHECK(node.store.chunk_index()->empty());
+    const std::string tar =
+        TarBuilder().file("file", std::string(40, 'x')).add(replacement).finish();
+    const std::string diff_id = node.add(tar);
+    CHECK(node.store.layer_segments(diff_id).value()->read(0)->bytes == tar);
+    CHECK(node.archive(diff_id) == tar);
   }
 }
 
-// Asks for segments each time that the unpacker asks for bytes.
+// Holds back the end of a layer until three of its segments can be read.
 class ObservedSource final : public ByteSource {
  public:
-  ObservedSource(const std::string& tar, std::string directory)
-      : tar_(tar, 100'000), directory_(std::move(directory)) {}
+  ObservedSource(const std::string& tar, const LayerStore& store, const NewLayer& files)
+      : tar_(tar, 100'000), store_(store), files_(files) {}
 
   Result<std::string_view> next() override {
-    if (!reader_) reader_ = SegmentReader::open_unfinished(directory_).value();
-    const auto segment = reader_->read(count);
-    if (segment.ok()) {
-      bytes += segment->bytes;
-      ++count;
-    } else {
-      CHECK(segment.error().code == Errc::kUnavailable);
-    }
-    return tar_.next();
+    ES_TRY(const std::string_view chunk, tar_.next());
+    const Instant deadline = os::steady_now() + seconds(60);
+    do {
+      read_segment();
+    } while (chunk.empty() && count < 3 && os::steady_now() < deadline);
+    return chunk;
   }
 
   std::string bytes;
   uint64_t count = 0;
 
  private:
+  void read_segment() {
+    std::this_thread::yield();
+    auto recipe = Recipe::open_unfinished(files_.recipe_path, files_.extents);
+    if (!recipe.ok()) return;
+    const auto segment = SegmentReader({std::move(*recipe), store_.packs_dir()}, false).read(count);
+    if (segment.ok()) {
+      bytes += segment->bytes;
+      ++count;
+    } else if (segment.error().code != Errc::kUnavailable) {
+      FAIL_CHECK(segment.error().message);
+    }
+  }
+
   TextSource tar_;
-  std::string directory_;
-  std::unique_ptr<SegmentReader> reader_;
+  const LayerStore& store_;
+  const NewLayer& files_;
 };
 
 TEST_CASE("the segments of an unfinished layer are final as soon as they can be read") {
   if (!is_root()) return;
-  const TempDir directory;
-  const std::string path = directory.make("layer");
-  CHECK(SegmentReader::open_unfinished(path).error().code == Errc::kUnavailable);
-  const std::string tar =
-      TarBuilder().file("file", incompressible(1, 4 * kSegmentBytes - 9'000)).finish();
-  ObservedSource source(tar, path);
-  REQUIRE(unpack_blob(source, path, {}).ok());
+  const StoredLayers node;
+  const auto files = node.store.begin_layer().value();
+  const std::string tar = TarBuilder()
+                              .file("small", "1")
+                              .file("file", incompressible(1, 4 * kSegmentBytes - 9'000))
+                              .finish();
+  ObservedSource source(tar, node.store, *files);
+  REQUIRE(pack_blob(source, node.store, files, {}).ok());
   CHECK(source.count == 3);
   CHECK(tar.starts_with(source.bytes));
 }
@@ -238,12 +223,12 @@ TEST_CASE("a delta archive has the contents of the whole one, or fails") {
   CHECK(delta.size() < 2'000);
 
   StoredLayers node;
-  CHECK(node.read(delta).error().code == Errc::kNotFound);
+  CHECK(read_into(node, delta).error().code == Errc::kNotFound);
   node.add(shared);
-  CHECK(node.read(delta).error().code == Errc::kNotFound);
+  CHECK(read_into(node, delta).error().code == Errc::kNotFound);
   node.add(app_layer(1));
-  const ArchiveContents whole = node.read(archive(2)).value();
-  const ArchiveContents rebuilt = node.read(delta).value();
+  const ArchiveContents whole = read_into(node, archive(2)).value();
+  const ArchiveContents rebuilt = read_into(node, delta).value();
   CHECK(rebuilt.documents == whole.documents);
   CHECK(rebuilt.links == whole.links);
   for (const auto& [path, layer] : whole.layers) {
@@ -252,19 +237,19 @@ TEST_CASE("a delta archive has the contents of the whole one, or fails") {
     CHECK(rebuilt.layers.at(path).stats.content_bytes == layer.stats.content_bytes);
   }
   for (const size_t size : {size_t{20}, delta.size() / 2, delta.size() - 5, delta.size() - 1})
-    CHECK(node.read(delta.substr(0, size)).error().code == Errc::kInvalid);
-  CHECK_FALSE(node.read(delta + "x").ok());
+    CHECK(read_into(node, delta.substr(0, size)).error().code == Errc::kInvalid);
+  CHECK_FALSE(read_into(node, delta + "x").ok());
 }
 
-TEST_CASE("a delta does not rely on a file that its base has replaced") {
+TEST_CASE("a delta may rely on a file that its base has replaced") {
   if (!is_root()) return;
   const auto layer = [](const char* last) {
     return TarBuilder().file("twice", incompressible(1, 99)).file("twice", last).finish();
   };
   StoredLayers node;
   node.add(layer("1"));
-  CHECK(node.read(delta_of(TarBuilder().file("layer", layer("2")).finish(),
-                           TarBuilder().file("layer", layer("1")).finish()))
+  CHECK(read_into(node, delta_of(TarBuilder().file("layer", layer("2")).finish(),
+                                 TarBuilder().file("layer", layer("1")).finish()))
             .ok());
 }
 
@@ -318,7 +303,7 @@ TEST_CASE("a node reads only the blocks that it lacks, and gets the same layer")
     const BlockArchive archive = BlockArchive::open(std::move(owner), root.value()).value();
     REQUIRE(archive.fetch(base).ok());
     CHECK(blocks.fetched_bytes <= one.max_bytes);
-    const auto contents = node.read(read_all(*archive.delta(base), 1 << 24).value()).value();
+    const auto contents = read_into(node, read_all(*archive.delta(base), 1 << 24).value()).value();
     CHECK(contents.documents.at("index") == "{}");
     CHECK(contents.layers.at("layer").diff_id == digest_of(app_layer(2)));
   }

@@ -5,19 +5,13 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
-#include "platform/linux/layers/layer_unpacker.h"
+#include "tests/unit/linux_layers/stored_layers.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::layers {
 
 namespace {
-
-Result<LayerStats> unpack(const std::string& tar, const std::string& directory,
-                          const LayerLimits& limits = {}) {
-  TextSource source(tar);
-  return unpack_layer(source, directory, limits);
-}
 
 struct stat stat_of(const std::string& path) {
   struct stat info{};

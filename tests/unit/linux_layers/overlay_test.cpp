@@ -10,9 +10,9 @@
 #include <thread>
 
 #include "platform/linux/layers/layer_store.h"
-#include "platform/linux/layers/layer_unpacker.h"
 #include "platform/linux/layers/overlay.h"
 #include "platform/linux/layers/rooted_dir.h"
+#include "tests/unit/linux_layers/stored_layers.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
@@ -33,8 +33,7 @@ struct Layers {
   void add(const TarBuilder& tar) {
     names.push_back("layer" + std::to_string(names.size()));
     const std::string directory = dir.make("layers/" + names.back());
-    TextSource source(tar.finish());
-    const auto stats = unpack_layer(source, directory, {});
+    const auto stats = unpack(tar.finish(), directory);
     REQUIRE_MESSAGE(stats.ok(), stats.error().message);
   }
 };
@@ -59,7 +58,7 @@ TEST_CASE("layers are stacked in the image's order") {
   on_own_thread([&] {
     auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
     REQUIRE(overlay.ok());
-    const auto root = overlay->mount(kTask, "sha256:image", layers.names);
+    const auto root = overlay->mount(kTask, "sha256:image", {layers.names});
     REQUIRE_MESSAGE(root.ok(), root.error().message);
     const auto has_path = [&](const std::string& path) {
       return std::filesystem::exists(*root + path);
@@ -73,7 +72,7 @@ TEST_CASE("layers are stacked in the image's order") {
     CHECK(has_path("/.dockerenv"));
     CHECK_FALSE(has_path("/../upper/.dockerenv"));
     std::ofstream(*root + "/written") << "by the task";
-    CHECK(overlay->mount(kTask, "sha256:image", layers.names).value_or("") == *root);
+    CHECK(overlay->mount(kTask, "sha256:image", {layers.names}).value_or("") == *root);
     CHECK(read_file(*root + "/written") == "by the task");
     CHECK(overlay->tasks() == std::map<TaskId, std::string>{{kTask, "sha256:image"}});
 
@@ -93,7 +92,7 @@ TEST_CASE("/dev is a directory, whatever the image has there; crun 1.21 relies o
   on_own_thread([&] {
     auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
     REQUIRE(overlay.ok());
-    const auto root = overlay->mount(kTask, "sha256:image", layers.names);
+    const auto root = overlay->mount(kTask, "sha256:image", {layers.names});
     REQUIRE_MESSAGE(root.ok(), root.error().message);
     CHECK(std::filesystem::is_directory(std::filesystem::symlink_status(*root + "/dev")));
     CHECK(overlay->unmount(kTask).ok());
@@ -116,7 +115,7 @@ TEST_CASE("images without layers, with one layer twice, and with 128") {
     REQUIRE(overlay.ok());
     for (const auto& [many, expected] :
          {std::pair{names, "127"}, {{}, ""}, {{names[0], names[1], names[0]}, "0"}}) {
-      const auto root = overlay->mount(kTask, "sha256:image", many);
+      const auto root = overlay->mount(kTask, "sha256:image", {many});
       REQUIRE_MESSAGE(root.ok(), root.error().message);
       CHECK(read_file(*root + "/f") == expected);
       CHECK(overlay->unmount(kTask).ok());
@@ -136,13 +135,13 @@ TEST_CASE("a root is reused only if it has nothing new except mount points") {
     auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
     REQUIRE(overlay.ok());
     for (const auto& [command, is_reused] : cases) {
-      const std::string root = overlay->mount(kTask, "sha256:image", layers.names).value();
+      const std::string root = overlay->mount(kTask, "sha256:image", {layers.names}).value();
       const std::string script =
           "cd " + root + " && mkdir data run/secrets && touch run/secrets/key && " + command;
       CAPTURE(script);
       REQUIRE(std::system(script.c_str()) == 0);
       CHECK(overlay->reuse(kTask, kNext, {"/dev", "/data", "/link/secrets/key"}) == is_reused);
-      const std::string next = overlay->mount(kNext, "sha256:image", layers.names).value();
+      const std::string next = overlay->mount(kNext, "sha256:image", {layers.names}).value();
       CHECK(std::filesystem::exists(next + "/data") == is_reused);
       CHECK(read_file(next + "/f") == "x");
       for (const TaskId task : {kTask, kNext}) CHECK(overlay->unmount(task).ok());
@@ -157,13 +156,13 @@ TEST_CASE("a mount that fails says why") {
   on_own_thread([&] {
     auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
     REQUIRE(overlay.ok());
-    const auto root = overlay->mount(kTask, "sha256:image", {"not-there"});
+    const auto root = overlay->mount(kTask, "sha256:image", {{"not-there"}});
     REQUIRE_FALSE(root.ok());
     CHECK(root.error().message.find("No such file") != std::string::npos);
     CHECK(overlay->unmount(kTask).ok());
     std::vector<std::string> too_many(3000, "");
     for (size_t i = 0; i < too_many.size(); ++i) too_many[i] = std::to_string(i);
-    CHECK(overlay->mount(kTask, "sha256:image", too_many).error().code == Errc::kLimit);
+    CHECK(overlay->mount(kTask, "sha256:image", {too_many}).error().code == Errc::kLimit);
     CHECK(overlay->unmount(kTask).ok());
   });
 }

@@ -73,20 +73,6 @@ TEST_CASE("a wrong CRC is an error, unless the caller checks a digest instead") 
   CHECK(read_all(decompressor, 100).value_or("") == "texttext");
 }
 
-TEST_CASE("a bomb stops early") {
-  for (const Pack pack : {gzip, zstd}) {
-    std::string bomb;
-    for (int i = 0; i < 200; ++i) bomb += pack(std::string(1 << 20, '\0'));
-    TextSource source(bomb);
-    Decompressor decompressor(source);
-    HashedSource counted(decompressor);
-    const Status status = skip_all(counted);
-    REQUIRE_FALSE(status.ok());
-    CHECK(status.error().code == Errc::kLimit);
-    CHECK(counted.bytes() < (100 << 20));
-  }
-}
-
 TEST_CASE("a zstd frame may have a window of 128 MiB, not more") {
   // A magic number, a frame header with the window size 2^exponent, and one raw block.
   const auto frame = [](int exponent) {

@@ -2,15 +2,16 @@
 
 #include <doctest.h>
 
-#include "platform/linux/layers/layer_unpacker.h"
+#include "platform/linux/os/file.h"
+#include "tests/unit/linux_layers/stored_layers.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::layers {
 
-TEST_CASE("tar-split metadata restores the archive of its layer, from any offset") {
+TEST_CASE("tar-split metadata restores the archive of its layer") {
   if (!is_root()) return;
-  const TempDir dir;
+  StoredLayers layers;
   const std::string tar = TarBuilder()
                               .directory("etc")
                               .file("etc/empty", "")
@@ -19,29 +20,25 @@ TEST_CASE("tar-split metadata restores the archive of its layer, from any offset
                               .file("etc/.wh.gone", "")
                               .finish() +
                           "bytes after the end";
-  TextSource source(tar);
-  const UnpackedLayer layer = unpack_blob(source, dir.make("layer"), {}).value();
+  const PackedLayer layer = layers.pack(tar).value();
   CHECK(layer.diff_id == "sha256:" + crypto::to_hex(crypto::sha256(tar)));
   CHECK(layer.blob_digest == layer.diff_id);
-  CHECK(read_file(layer.tar_split_path()).size() < 2'000);
-  for (const size_t offset : {size_t{0}, size_t{513}, size_t{70'000}, tar.size()}) {
-    CAPTURE(offset);
-    const auto archive = LayerArchive::open(layer.directory, layer.tar_split_path()).value();
-    REQUIRE(archive->skip(offset).ok());
-    CHECK(read_all(*archive, tar.size()).value() == tar.substr(offset));
-  }
+  CHECK(read_file(layer.files->recipe_path).size() < 2'000);
+  REQUIRE(layers.store.add_layer(layer).ok());
+  CHECK((layers.archive(layer.diff_id) == tar));
 }
 
 TEST_CASE("the disk keeps its reserve also if a layer is large outside its files") {
-  if (!is_root()) return;
   const TempDir dir;
+  const os::FileHandle file = os::create_file(dir.path() + "/recipe", "", 0600).value();
+  const LayerLimits limits{.min_free_bytes = uint64_t{1} << 60};
+  RecipeWriter recipe(file.get(), limits);
   TextSource source(TarBuilder().finish() + std::string(1 << 20, 'x'));
-  LayerLimits limits;
-  limits.min_free_bytes = uint64_t{1} << 60;
-  const auto layer = unpack_blob(source, dir.make("layer"), limits);
-  REQUIRE_FALSE(layer.ok());
-  CHECK(layer.error().message.find("the disk is almost full") != std::string::npos);
-  CHECK(read_file(dir.path() + "/layer.recipe").empty());
+  TarSplitWriter tar_split(source, recipe, kMaxArchiveBytes);
+  const Status read = skip_all(tar_split);
+  REQUIRE_FALSE(read.ok());
+  CHECK(read.error().message.find("the disk is almost full") != std::string::npos);
+  CHECK(read_file(dir.path() + "/recipe").empty());
 }
 
 }  // namespace es::layers

@@ -1,0 +1,47 @@
+#pragma once
+// Writes the blocks and tables of SquashFS 4.0 with zstd, as Linux and unsquashfs read them
+// (Documentation/filesystems/squashfs.rst of Linux). The library of squashfs-tools-ng has the LGPL,
+// which does not suit a static program.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "platform/linux/layers/layer_tree.h"
+#include "platform/linux/layers/pack.h"
+
+struct ZSTD_CCtx_s;
+
+namespace es::layers {
+
+class BlockCompressor {
+ public:
+  BlockCompressor();
+
+  // Returns a zstd frame, valid until the next call; empty if it would not be smaller. The frame
+  // has a checksum, so the kernel reports damage instead of returning wrong bytes.
+  std::string_view compress(std::string_view block);
+
+ private:
+  struct FreeContext {
+    void operator()(ZSTD_CCtx_s* context) const;
+  };
+  std::unique_ptr<ZSTD_CCtx_s, FreeContext> context_;
+  std::string frame_;
+};
+
+struct SquashfsTables {
+  std::string superblock;  // kSuperblockBytes
+  std::string tables;      // they end at a multiple of 4 KiB in the file
+  // False if SquashFS cannot express the tree: it has no ACLs, and at most 65,535 users and groups.
+  bool is_exact = true;
+};
+
+// Returns what makes a file system of the blocks of `pack`, which end at `position`. A file whose
+// extents are in another pack becomes a stub. Times lose their fractions of a second. Pre: all
+// extents of the tree's files are written, and all those of one file are in one pack.
+SquashfsTables make_squashfs_tables(const LayerTree& tree, const ExtentTable& extents, PackId pack,
+                                    uint64_t position);
+
+}  // namespace es::layers
