@@ -64,6 +64,7 @@ inline constexpr Kind kKinds[] = {
     {"node-hot", kNode, "a board has 80 °C, or was throttled since the last boot"},
     {"card-worn", kNode, "the card reports that it is worn out"},
     {"card-wearing", kNode, "a card has taken more than 10 GB a day for two days"},
+    {"image-damaged", kNode, "a card has damaged an image, and no intact copy is in use yet"},
     {"disk-failed", kNode, "the disk of a mirrored volume is read-only, or hangs"},
     {"disk-low", kNode, "a disk is running out of space or inodes"},
     {"disk-missing", kNode, "a task runs without a disk that it mounts"},

@@ -172,6 +172,19 @@ struct ReadingsHistory {
   bool operator==(const ReadingsHistory&) const = default;
 };
 
+// An image with a layer that the node's disk has damaged.
+struct DamagedImage {
+  std::string name;
+  // Not empty: the image has been repaired, but a task of this service still runs from the damaged
+  // copy.
+  std::string service = {};
+
+  static constexpr auto kFields = field_list(field(1, "Name", &DamagedImage::name),
+                                             field(2, "Service", &DamagedImage::service));
+  bool operator==(const DamagedImage&) const = default;
+};
+constexpr size_t kMaxDamagedImages = 8;
+
 // Times are counters: the use of the processors is the ratio of their changes between two readings.
 struct NodeReadings {
   BoardReadings board;
@@ -206,6 +219,7 @@ struct NodeReadings {
   // The wrong lines of edgeswarm.conf, without their values.
   std::vector<std::string> settings_errors = {};
   std::string report_error = {};  // why several reports in a row have not reached report-url
+  std::vector<DamagedImage> damaged_images = {};  // at most kMaxDamagedImages
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -232,6 +246,7 @@ struct NodeReadings {
       field(35, "KeptAddress", &NodeReadings::kept_address),
       field(36, "SettingsErrors", &NodeReadings::settings_errors),
       field(37, "ReportError", &NodeReadings::report_error),
+      field(38, "DamagedImages", &NodeReadings::damaged_images),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

@@ -33,6 +33,12 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
       exchange_(loop, post, link, images, options_.share_bytes_per_second, *this),
       installer_(images, exchange_.blob_server()),
       progress_timer_(loop, [this] { report_progress(); }),
+      scrubber_(
+          loop, post, images,
+          [this](ports::PullRequest request, Done<void> done) {
+            ensure_image({}, std::move(request), std::move(done));
+          },
+          log_),
       for_tasks_(post, kMaxThreads),
       for_registries_(post, kMaxThreads),
       for_clients_(post, kMaxThreads) {}
@@ -42,6 +48,7 @@ void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Do
   if (here && here->is_copy && !suits(request.platform, here->platform, here->platforms))
     here.reset();  // from `pull --platform`
   if (request.needs_platform) here.reset();
+  if (here) scrubber_.repair(*here, request.login);
   const std::string name = images::familiar_reference(request.reference).value_or("");
   const bool is_final = here && std::ranges::count(here->copied_tags, name) == 0;
   if (is_final || !images::RemoteName::parse(request.reference).ok()) return done({});

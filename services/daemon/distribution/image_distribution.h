@@ -9,6 +9,7 @@
 #include <string>
 
 #include "services/daemon/distribution/fetch.h"
+#include "services/daemon/distribution/image_scrubber.h"
 
 namespace es::daemon::distribution {
 
@@ -36,6 +37,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   void check_login(RegistryLogin login, Done<void> done) override;
 
   Exchange& exchange() { return exchange_; }
+  ImageScrubber& scrubber() { return scrubber_; }
   size_t job_count() const {
     return for_tasks_.count() + for_registries_.count() + for_clients_.count();
   }
@@ -69,6 +71,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   // By the hash of the registry's name, which bounds the memory. A collision only delays an error.
   std::array<uint64_t, 64> response_counts_{};
   loop::Timer progress_timer_;
+  ImageScrubber scrubber_;
   loop::Jobs for_tasks_;  // last: their threads use all of the above
   loop::Jobs for_registries_;
   loop::Jobs for_clients_;

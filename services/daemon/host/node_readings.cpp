@@ -70,6 +70,31 @@ std::vector<std::string> docker_volume_names(const board::Machine& machine) {
   return names;
 }
 
+std::vector<wire::DamagedImage> find_damaged_images(
+    const images::LocalImages& images, const std::map<TaskId, agent::LocalTask>& tasks) {
+  std::vector<wire::DamagedImage> found;
+  const auto add = [&](const ports::Image& image, const std::string& service) {
+    const wire::DamagedImage one{!image.tags.empty()
+                                     ? image.tags[0]
+                                     : image.id.substr(0, std::string_view("sha256:").size() + 12),
+                                 service};
+    if (found.size() < wire::kMaxDamagedImages && std::ranges::count(found, one) == 0)
+      found.push_back(one);
+  };
+  if (!images.store().damaged_layers().empty()) {
+    for (const ports::Image& image : images.list()) {
+      if (images.is_damaged(image)) add(image, "");
+    }
+  }
+  for (const auto& [id, local] : tasks) {
+    const images::LocalImages::Root root = images.root_of(id);
+    if (!root.is_damaged || !container_runs(local.status)) continue;
+    if (const auto image = images.find(root.image_id); image && !images.is_damaged(*image))
+      add(*image, local.task.service_name);
+  }
+  return found;
+}
+
 }  // namespace
 
 wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
@@ -104,6 +129,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   member->pressure().add_readings(readings);
   if (const auto error = member->node().service_error())
     readings.error = shortened(error->message, wire::kMaxReadingsErrorBytes);
+  readings.damaged_images = find_damaged_images(node.images, member->node().agent().tasks());
   readings.mirrors = member->node().agent().volumes().readings(node.loop.now());
   const runtime::ContainerRuntime* const runtime = node.containers.runtime();
   if (!with_tasks || runtime == nullptr) return readings;

@@ -144,6 +144,13 @@ void Member::node_statuses_changed() {
   ports_.on_notification(api::NodeStatusChanged{});
 }
 
+// A container that the cluster has stopped may end with any code.
+void Member::suspect_image(TaskId task) {
+  const auto local = node().agent().tasks().find(task);
+  if (local != node().agent().tasks().end() && agent::wants_to_run(local->second.task))
+    ports_.image_distribution.scrubber().suspect(ports_.images.root_of(task).image_id);
+}
+
 // Reports changes of containers to clients that watch events.
 void Member::before_event(const node::Event& event) {
   statistics_.before_event(node(), event);
@@ -152,6 +159,8 @@ void Member::before_event(const node::Event& event) {
   pressure_.container_changed(change->task, change->event);
   const auto* started = std::get_if<ports::ContainerStarted>(&change->event);
   const auto* exited = std::get_if<ports::ContainerExited>(&change->event);
+  if (started == nullptr && (exited == nullptr || (exited->exit_code != 0 && !exited->oom_killed)))
+    suspect_image(change->task);
   if (started != nullptr && started->pid != 0)
     notify_container(api::ContainerAction::kStarted, change->task);
   if (exited != nullptr) log_saver_.container_exited(change->task, *exited);

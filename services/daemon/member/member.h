@@ -120,6 +120,7 @@ class Member final : private driver::Host {
   void node_statuses_changed() override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
+  void suspect_image(TaskId task);
   void notify_container(api::ContainerAction action, TaskId task, int64_t exit_code = 0);
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override {

@@ -49,6 +49,11 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     for (std::string* name : {&card.device, &card.writer})
       *name = shortened(*name, wire::kMaxReadingsErrorBytes);
   }
+  readings.damaged_images.resize(std::min(readings.damaged_images.size(), wire::kMaxDamagedImages));
+  for (wire::DamagedImage& image : readings.damaged_images) {
+    image.name = shortened(image.name, wire::kMaxReadingsErrorBytes);
+    image.service = shortened(image.service, wire::kMaxReadingsErrorBytes);
+  }
   readings.silent_nfs_servers.resize(
       std::min(readings.silent_nfs_servers.size(), wire::kMaxSilentNfsServers));
   for (wire::SilentNfsServer& server : readings.silent_nfs_servers) {

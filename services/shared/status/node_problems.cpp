@@ -177,6 +177,21 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
   }
 }
 
+void check_images(const wire::NodeReadings& now, const Findings& found) {
+  for (const wire::DamagedImage& one : now.damaged_images) {
+    if (one.service.empty())
+      found.warn(
+          "image-damaged",
+          "its card has damaged the image " + one.name + ", and it has found no other copy yet",
+          "on {}: edgeswarm image load -i FILE, or pull it; replace the card soon");
+    else
+      found.warn("image-damaged",
+                 "the image " + one.name + " has been repaired, but " + one.service +
+                     " still runs from the copy that the card has damaged",
+                 "edgeswarm restart " + one.service);
+  }
+}
+
 void check_clock(const Overview& overview, const NodeOverview& node, const Findings& found) {
   const auto clock = clock_of(node);
   if (!clock) return;
@@ -242,6 +257,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);
+  if (node.readings) check_images(*node.readings, found);
   if (!node.has_memory_controller)
     found.warn("kernel-incomplete",
                "the memory controller is off, so memory limits have no effect, and reservations "

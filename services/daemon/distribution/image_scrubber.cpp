@@ -1,0 +1,88 @@
+#include "services/daemon/distribution/image_scrubber.h"
+
+#include <utility>
+
+namespace es::daemon::distribution {
+
+ImageScrubber::ImageScrubber(loop::Loop& loop, const loop::Post& post, images::LocalImages& images,
+                             FetchImage fetch, Logger log)
+    : loop_(loop),
+      images_(images),
+      fetch_(std::move(fetch)),
+      log_(std::move(log)),
+      suspect_timer_(loop, [this] { verify_suspects(); }),
+      scrub_timer_(loop, [this] { scrub(); }),
+      repair_timer_(loop, [this] { repair_all(); }),
+      jobs_(post, 1) {
+  images_.watch_mount_failures([this](const std::string& image_id) { suspect(image_id); });
+  scrub_timer_.after(kFirstScrubDelay);
+}
+
+void ImageScrubber::suspect(const std::string& image_id) {
+  suspects_[image_id].is_waiting = true;
+  verify_suspects();
+}
+
+void ImageScrubber::verify_suspects() {
+  const Instant now = loop_.now();
+  Instant next = kNever;
+  for (auto& [id, one] : suspects_) {
+    if (!one.is_waiting) continue;
+    if (now < one.not_before) {
+      next = earlier(next, one.not_before);
+      continue;
+    }
+    one.is_waiting = false;
+    one.not_before = now + one.backoff.next();
+    if (const auto image = images_.find(id)) verify({image->layers.begin(), image->layers.end()});
+  }
+  suspect_timer_.at(next);
+}
+
+void ImageScrubber::scrub() {
+  scrub_timer_.after(kScrubInterval);
+  suspects_.clear();
+  std::set<std::string> diff_ids;
+  for (const ports::Image& image : images_.list())
+    diff_ids.insert(image.layers.begin(), image.layers.end());
+  verify(std::move(diff_ids));
+}
+
+void ImageScrubber::verify(std::set<std::string> diff_ids) {
+  jobs_.start(
+      [&store = images_.store(), diff_ids = std::move(diff_ids)](const loop::Job& job) {
+        Status damage;
+        for (const std::string& diff_id : diff_ids) {
+          const Status verified = store.verify_layer(diff_id, job.cancellation());
+          if (!verified.ok() && verified.error().code == Errc::kCorrupt) damage = verified;
+        }
+        return damage;
+      },
+      [this](const Status& verified) {
+        if (!verified.ok()) log_.warn("an image is damaged", {{"error", verified.error()}});
+        images_.mark_damaged_roots();
+        repair_all();
+      });
+}
+
+void ImageScrubber::repair_all() {
+  if (images_.store().damaged_layers().empty()) return repair_backoff_.reset();
+  for (const ports::Image& image : images_.list()) repair(image, {});
+}
+
+void ImageScrubber::repair(const ports::Image& image, const RegistryLogin& login) {
+  const std::pair key{image.id, login != RegistryLogin()};
+  if (!images_.is_damaged(image) || !repairs_.insert(key).second) return;
+  const std::string reference =
+      image.is_copy && !image.digests.empty() ? image.digests.back() : image.id;
+  fetch_({reference, login, image.platform, true}, [this, key, reference](const Status& fetched) {
+    repairs_.erase(key);
+    if (fetched.ok()) {
+      log_.info("a damaged image was fetched again", {{"image", reference}});
+      images_.collect_garbage();
+    }
+    if (!repair_timer_.armed()) repair_timer_.after(repair_backoff_.next());
+  });
+}
+
+}  // namespace es::daemon::distribution
