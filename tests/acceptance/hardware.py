@@ -49,6 +49,15 @@ def memory_limit(cluster, board):
     return f"with a limit of {MEMORY_LIMIT_MIB} MiB, a process gets {within_mib} MiB, and is killed before {beyond_mib} MiB"
 
 
+def packed_layers(_, board):
+    """The base layer of the test's image is large enough, and a task runs from it by now."""
+    if "cannot mount packed layers" in " ".join(board.edgeswarm("doctor", codes=(0, 1)).split()):
+        raise NotTested("the kernel lacks loop devices, or SquashFS with zstd, so images take four times the space")
+    if not board.run("the list of loop devices", "cat /sys/block/loop*/loop/backing_file 2>/dev/null | grep /images/packs/ || true"):
+        raise Failed("the kernel mounts a test file, but no task runs from a packed layer")
+    return "tasks run from a SquashFS file"
+
+
 def hardware_watchdog(_, board):
     return readings.watchdog(read_sensors(board))
 

@@ -17,6 +17,7 @@ STEPS = (
     Step("init and join", installation.form_cluster, is_needed=True),
     Step("image", readme.make_images, is_needed=True),
     Step("first deploy", readme.first_deploy, is_needed=True),
+    Step("packed layers", hardware.packed_layers, per_board=True),
     Step("published port", readme.published_port, per_board=True),
     Step("port from the laptop", readme.port_from_laptop),
     Step("update", readme.update),

@@ -9,8 +9,10 @@
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/cgroup/pressure.h"
 #include "platform/linux/dataplane/kernel_support.h"
+#include "platform/linux/layers/pack_mount.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/oci_runtime.h"
@@ -86,6 +88,14 @@ void check_cgroups(Report& report) {
   report.add_results("cgroups", errors, cgroup::describe(host));
 }
 
+Status try_packed_layers() {
+  std::string point = "/run/edgeswarm-doctor.XXXXXX";
+  if (mkdtemp(point.data()) == nullptr) return os::os_error("cannot create a directory in /run");
+  Status mounted = layers::try_pack_mount(point);
+  rmdir(point.c_str());
+  return mounted;
+}
+
 // Uses each feature, which also loads its module.
 void check_kernel(Report& report) {
   if (!report.require_root("kernel")) return;
@@ -107,6 +117,12 @@ void check_kernel(Report& report) {
                      "Linux " + release + " has the modules for tasks and networks");
   if (!dataplane::try_encrypted_networks(std::string(32, 'k')).ok())
     report.add_note("kernel", "it has no WireGuard, which only encrypted networks need");
+  if (const Status mounted = try_packed_layers(); !mounted.ok()) {
+    report.add_note("kernel",
+                    "it cannot mount packed layers (" + mounted.error().message +
+                        "), so images are unpacked, which takes about four times the space "
+                        "and the time; it needs Linux 5.8 with the modules loop and squashfs");
+  }
 }
 
 void check_runtime(Report& report) {
