@@ -6,8 +6,8 @@
 # idle 30) or of nodes (default: images and status 100).
 # The build is build/x86_64, or the binary in $EDGESWARM. Results are only reliable on an idle machine;
 # therefore, the output includes the load.
-#   card       time, bytes written and the longest fsync of a deploy and an update on a model of an SD
-#              card, compared with Docker Swarm
+#   card       time, bytes written and the longest fsync of a first deploy, a boot, an update and a removal of
+#              Node-RED and of a Python service on a model of an SD card, compared with Docker Swarm
 #   channel    bytes, requests and time of releases from a web server that is 150 ms away; time of a
 #              bundle with shared images
 #   create     time until 1 and 50 tasks of a new service run; the same number of `crun run` alone
@@ -53,6 +53,7 @@ case ${1:-} in
   *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, placement, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
+[[ $1 != card ]] || command -v npm >/dev/null || "$root/dev" setup npm
 [[ -n ${EDGESWARM:-} || -x $root/build/x86_64/edgeswarm ]] || "$root/dev" build x86_64 edgeswarm
 export EDGESWARM=${EDGESWARM:-$root/build/x86_64/edgeswarm}
 exec "$here/$1.py" "${@:2}"

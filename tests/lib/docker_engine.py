@@ -32,17 +32,24 @@ class DockerEngines:
         self.flags = flags
         self.directory = os.path.join(lab.directory, "docker")
         self.environment = engine_environment(root, self.directory)
-        self.machines = {}
+        self.lab, self.count = lab, count
+        self.plug_in()
+
+    def plug_in(self):
+        """Makes the machines, also after power_off()."""
+        self.machines = {number: Machine(f"docker{number}") for number in range(201, 201 + self.count)}
         self.processes = []
-        for number in range(201, 201 + count):
-            machine = Machine(f"docker{number}")
-            lab.lan.plug_in(machine, number)
-            self.machines[number] = machine
+        for number, machine in self.machines.items():
+            self.lab.lan.plug_in(machine, number)
 
     def __enter__(self):
+        return self.start()
+
+    def start(self):
         for number, machine in self.machines.items():
             home = f"{self.directory}/{number}"
             os.makedirs(home, exist_ok=True)
+            machine.run("rm", "-rf", f"{home}/pid", f"{home}/run")  # a power cut empties /run
             with open(f"{home}/log", "w", encoding="utf-8") as log:
                 self.processes.append(machine.start(
                     *self.environment, "dockerd", "--data-root", f"{home}/data", "--exec-root", f"{home}/run",
@@ -53,6 +60,9 @@ class DockerEngines:
         return self
 
     def __exit__(self, *_):
+        self.power_off()
+
+    def power_off(self):
         for machine in self.machines.values():
             machine.power_off()
 

@@ -71,6 +71,10 @@ class SlowCard:
         with open(f"{self._sysfs}/stat") as file:
             return int(file.read().split()[6]) * 512
 
+    def busy_s(self):
+        with open(f"{self._sysfs}/stat") as file:
+            return int(file.read().split()[9]) / 1000
+
     def close(self):
         self._set({"queue/scheduler": "none", "bdi/max_ratio": 100, "bdi/strict_limit": 0})
         subprocess.run(["losetup", "--detach", self.device], check=False)
