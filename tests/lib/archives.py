@@ -4,6 +4,7 @@ import hashlib
 import io
 import json
 import os
+import pathlib
 import tarfile
 import zlib
 
@@ -35,11 +36,11 @@ def to_json(value):
     return json.dumps(value).encode()
 
 
-def config_and_manifest(layers, settings=None):
+def config_and_manifest(layers, settings=None, architecture="amd64"):
     """The configuration and the manifest of an image. `layers`: pairs of stored bytes and diff ID."""
     def descriptor(kind, data):
         return {"mediaType": "application/vnd.oci.image." + kind, "digest": digest(data), "size": len(data)}
-    config = to_json({"architecture": "amd64", "os": "linux", "config": {"Cmd": ["sh"], **(settings or {})},
+    config = to_json({"architecture": architecture, "os": "linux", "config": {"Cmd": ["sh"], **(settings or {})},
                       "rootfs": {"type": "layers", "diff_ids": [diff_id for _, diff_id in layers]}})
     return config, to_json({
         "schemaVersion": 2, "config": descriptor("config.v1+json", config),
@@ -70,8 +71,8 @@ def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labe
     return archive_of_layers([(stored, diff_id or digest(layer))], name, {"Labels": labels or {}})
 
 
-def archive_of_layers(layers, name="layers:latest", settings=None):
-    config, manifest = config_and_manifest(layers, settings)
+def archive_of_layers(layers, name="layers:latest", settings=None, architecture="amd64"):
+    config, manifest = config_and_manifest(layers, settings, architecture)
     has_registry = "." in name.rpartition("/")[0]
     index = to_json({"schemaVersion": 2, "manifests": [{
         "mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": digest(manifest),
@@ -135,3 +136,12 @@ def bad_archives(good, outside):
             archive_of(b"", diff_id=digest(b""), compressed=gzipped[:5_000]),
         "an archive that climbs out itself": tar_of([member(up + path, data=b"owned")]),
     }
+
+
+def damage_pack(board, content):
+    """Changes a byte of `content` in the pack of a layer, as a worn card does. It must be noise, which is stored as it is."""
+    (path,) = (one for one in pathlib.Path(board.data_dir, "images/packs").iterdir() if content[:32] in one.read_bytes())
+    with open(path, "r+b") as pack:
+        pack.seek(pack.read().index(content[:32]) + 9)
+        pack.write(bytes([content[9] ^ 1]))
+        os.fsync(pack)

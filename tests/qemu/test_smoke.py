@@ -2,25 +2,39 @@
 
 The kernel's processes and files are the evidence, not what the daemon says about its tasks.
 """
+import hashlib
 import os
+import tarfile
 
 import pytest
 
-from guests.virt import VirtGuest, image_for
+from guests.virt import PRESETS, VirtGuest, busybox_of, image_for
+from lib.archives import archive_of_layers, gzip_layer, member, tar_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
 
 MIB = 1 << 20
+APP_FILES = [os.urandom(300_000).hex().encode() for _ in range(8)]
 TASK = "sleep 100000"
 SERVICE = ("--name", "kept", "--restart-delay", "0s", "--stop-grace-period", "0s",
            "--reserve-memory", "16m", "--limit-memory", "32m", "--reserve-cpu", "0.1", "--limit-cpu", "0.5",
            "--limit-pids", "40", "busybox", *TASK.split())
 
 
+def release(lab, preset, build):
+    """The path of an image with 5 MB of files, of which each build changes one."""
+    with tarfile.open(lab.image(arch=f"{PRESETS[preset][2]}={busybox_of(preset)}", compress="none")) as archive:
+        busybox = archive.extractfile(max(archive, key=lambda one: one.size)).read()
+    files = [member(f"app/{number}", data=data) for number, data in enumerate(APP_FILES + [b"%d" % build])]
+    layers = [gzip_layer(busybox), gzip_layer(tar_of(files))]
+    return lab.write(f"app-{preset}-{build}.tar", archive_of_layers(layers, f"app:{build}", architecture=PRESETS[preset][2]))
+
+
 @pytest.fixture(scope="module")
 def board(lab, preset):
-    board = VirtGuest(lab, preset, preset, {"busybox.tar": image_for(lab, preset)})
+    releases = {f"app-{build}.tar": release(lab, preset, build) for build in (1, 2)}
+    board = VirtGuest(lab, preset, preset, {"busybox.tar": image_for(lab, preset), **releases})
     yield board.power_on()
     board.power_off()
 
@@ -94,3 +108,17 @@ def test_adoption(board):
     assert board.processes(TASK) == [pid]
     board.sh(f"kill -9 {pid}")
     wait_for("a new process", lambda: set(board.processes(TASK)) - {pid}, 60, interval=0.5)
+
+
+def test_packed_layers(board):
+    """A task reads the files of a packed layer, which redirect into the pack of an image that has been removed."""
+    for build in (1, 2):
+        board.es("image", "load", "-i", f"/files/app-{build}.tar")
+    board.es("image", "rm", "app:1")
+    board.es("service", "create", "-d", "--name", "app", "--stop-grace-period", "0s", "app:2", "sleep", "200000")
+    (pid,) = board.wait_processes("sleep 200000", 1)
+    assert board.sh(f"cat /proc/{pid}/root/app/* | md5sum").split()[0] == hashlib.md5(b"".join(APP_FILES) + b"2").hexdigest()
+    count = "cat /sys/block/loop*/loop/backing_file 2>/dev/null | grep -c /images/packs/ || true"
+    assert board.sh(count) == "2"
+    board.es("service", "rm", "app")
+    wait_for("no loop devices", lambda: board.sh(count) == "0", 60, interval=0.5)

@@ -12,7 +12,7 @@ import threading
 
 import pytest
 
-from lib.archives import archive_of_layers, busybox_layer
+from lib.archives import archive_of_layers, busybox_layer, damage_pack
 from lib.lan import SWITCH_ADDRESS
 from lib.programs import SLEEPER
 from lib.releases import release_layer
@@ -149,10 +149,7 @@ def test_missing_secret(lab):
 def test_damaged_file_on_the_card(lab):
     publish(lab, *image(lab, "worn", 1))
     tick(lab)
-    lab["m1"].request("POST", "/edgeswarm/v1/layers?chunks=1")
-    content = files_of("worn")[7][1]
-    stored = pathlib.Path(lab["m1"].data_dir, "images/objects").rglob("*")
-    flip(next(one for one in stored if one.is_file() and one.read_bytes() == content), 9)
+    damage_pack(lab["m1"], files_of("worn")[7][1])
     publish(lab, *image(lab, "worn", 2))
     assert 2 * FILE_BYTES < sum(tick(lab)) < 3 * FILE_BYTES
 

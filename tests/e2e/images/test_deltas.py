@@ -1,5 +1,4 @@
 """`edgeswarm image load` through a forwarded socket, and delta bundles, carry only what has changed."""
-import glob
 import json
 import os
 import random
@@ -10,7 +9,7 @@ import threading
 
 import pytest
 
-from lib.archives import archive_of_layers, gzip_layer, member, tar_of
+from lib.archives import archive_of_layers, damage_pack, gzip_layer, member, tar_of
 from lib.waiting import wait_for
 
 
@@ -110,13 +109,10 @@ def test_base_on_another_node(lab):
 def test_damaged_base(lab):
     """The whole archive is sent instead."""
     board = lab["m1"]
-    objects = f"{board.data_dir}/images/objects/**"
-    before = set(glob.glob(objects, recursive=True, include_hidden=True))
     load_whole(board, release(lab, "worn", 1))
-    file = min(path for path in set(glob.glob(objects, recursive=True, include_hidden=True)) - before if os.path.getsize(path) == 20_000)
-    board.request("POST", "/edgeswarm/v1/layers?chunks=1")
-    with open(file, "r+b") as damaged:
-        damaged.write(b"damage")
+    noise = random.Random("worn")
+    noise.randbytes(300_000)
+    damage_pack(board, noise.randbytes(20_000))
     assert load_forwarded(board, release(lab, "worn", 2)) >= 1
 
 
@@ -155,7 +151,7 @@ def test_delta_bundle(lab):
 
 
 def test_base_that_replaces_a_file(lab):
-    """A node does not have the first of two files with one path, so a delta bundle must bring its content."""
+    """A node has both files with one path, so a delta bundle may leave out the content of the first."""
     board, content = lab["m2"], random.Random(0).randbytes(100_000)
     key, base, delta = (os.path.join(lab.directory, f"twice.{suffix}") for suffix in ("key", "base", "delta"))
     config = lab.write("twice.conf", board.on_board("bundle", "key", key).stdout)
@@ -165,3 +161,4 @@ def test_base_that_replaces_a_file(lab):
         created = board.on_board("bundle", "create", "-k", key, "--name", "twice", "--sequence", sequence, "-i", archive, *args)
         applied = board.on_board("bundle", "apply", "--config", config, args[-1])
         assert applied.returncode == 0, created.stderr + applied.stderr
+    assert os.path.getsize(delta) < len(content) / 2

@@ -1,12 +1,13 @@
 """Nodes take images from one another, and users save, list and prune them."""
 import glob
 import json
+import os
 import subprocess
 import time
 
 import pytest
 
-from lib.archives import archive_of_layers, busybox_layer, member, random_layer, tar_of, gzip_layer
+from lib.archives import archive_of_layers, busybox_layer, damage_pack, member, random_layer, tar_of, gzip_layer
 from lib.programs import SLEEPER
 from lib.scripted_registry import ScriptedRegistry
 from lib.tasks import output_of, start_everywhere
@@ -64,11 +65,12 @@ def test_tag_precedence(lab):
 
 def test_corrupt_copy(lab):
     """A damaged copy is refused, and another node sends the image."""
-    load(lab, ["w1"], "notes:3", note_layer("precious"))
-    (path,) = [one for one in lab["w1"].files_with("precious") if "/images/objects/" in one]
-    lab.write(path, "tampered")
-    assert "does not match its digest" in read_note_on(lab, "w3", "notes:3")
-    load(lab, ["w2"], "notes:3", note_layer("precious"))
+    noise = os.urandom(50_000)
+    layer = gzip_layer(tar_of([member("note", data=b"precious"), member("noise", data=noise)]))
+    load(lab, ["w1"], "notes:3", layer)
+    damage_pack(lab["w1"], noise)
+    assert "No such image: notes:3" in read_note_on(lab, "w3", "notes:3")
+    load(lab, ["w2"], "notes:3", layer)
     assert {read_note_on(lab, name, "notes:3") for name in ("w3", "w4", "w5")} == {"precious"}
 
 

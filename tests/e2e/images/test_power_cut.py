@@ -11,7 +11,7 @@ from lib.releases import received_bytes
 from lib.slow_link import shape
 from lib.waiting import wait_for
 
-FILES, FILE_BYTES = 100, 40_000
+FILES, FILE_BYTES = 100, 40_000  # with their inodes, enough for a packed layer
 
 
 def load_release(lab, name):
