@@ -91,6 +91,8 @@ es::distribution::Offers Exchange::own_offers(const wire::ImageSearch& search) c
   const bool is_name = named && !is_digest(search.key);
   const ports::Image* image = images_.find_digest(
       is_name ? images::digest_of_tag(*named, search.key) : search.key, search.platform);
+  // A damaged image still says what its name means, but it is no source.
+  if (image != nullptr && !is_name && images_.is_damaged(*image)) return {};
   wire::ImageOffer offer;
   if (image != nullptr && suits(search.platform, image->platform, image->platforms)) {
     offer.image_id = image->id;

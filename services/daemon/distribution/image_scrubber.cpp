@@ -4,6 +4,13 @@
 
 namespace es::daemon::distribution {
 
+namespace {
+
+// Transfers to other nodes and `image load` find damage, too. To look for that reads no file.
+constexpr Duration kDamagePollInterval = minutes(1);
+
+}  // namespace
+
 ImageScrubber::ImageScrubber(loop::Loop& loop, const loop::Post& post, images::LocalImages& images,
                              FetchImage fetch, Logger log)
     : loop_(loop),
@@ -16,6 +23,7 @@ ImageScrubber::ImageScrubber(loop::Loop& loop, const loop::Post& post, images::L
       jobs_(post, 1) {
   images_.watch_mount_failures([this](const std::string& image_id) { suspect(image_id); });
   scrub_timer_.after(kFirstScrubDelay);
+  repair_timer_.after(kDamagePollInterval);
 }
 
 void ImageScrubber::suspect(const std::string& image_id) {
@@ -60,13 +68,17 @@ void ImageScrubber::verify(std::set<std::string> diff_ids) {
       },
       [this](const Status& verified) {
         if (!verified.ok()) log_.warn("an image is damaged", {{"error", verified.error()}});
-        images_.mark_damaged_roots();
         repair_all();
       });
 }
 
 void ImageScrubber::repair_all() {
-  if (images_.store().damaged_layers().empty()) return repair_backoff_.reset();
+  if (images_.store().damaged_layers().empty()) {
+    repair_backoff_.reset();
+    return repair_timer_.after(kDamagePollInterval);
+  }
+  repair_timer_.after(repair_backoff_.next());
+  images_.mark_damaged_roots();
   for (const ports::Image& image : images_.list()) repair(image, {});
 }
 
@@ -77,11 +89,9 @@ void ImageScrubber::repair(const ports::Image& image, const RegistryLogin& login
       image.is_copy && !image.digests.empty() ? image.digests.back() : image.id;
   fetch_({reference, login, image.platform, true}, [this, key, reference](const Status& fetched) {
     repairs_.erase(key);
-    if (fetched.ok()) {
-      log_.info("a damaged image was fetched again", {{"image", reference}});
-      images_.collect_garbage();
-    }
-    if (!repair_timer_.armed()) repair_timer_.after(repair_backoff_.next());
+    if (!fetched.ok()) return;
+    log_.info("a damaged image was fetched again", {{"image", reference}});
+    images_.collect_garbage();
   });
 }
 

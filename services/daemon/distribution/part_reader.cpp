@@ -67,6 +67,10 @@ Result<std::string> PartReader::read_segment(const PartKey& key, const Arrival& 
   }
   Result<layers::Segment> segment = layer.segments->read(key.position);
   if (segment.ok() || segment.error().code == Errc::kUnavailable) keep_open(std::move(layer));
+  // This marks the layer, so that it is repaired, and no longer offered.
+  if (!segment.ok() && segment.error().code == Errc::kCorrupt &&
+      !store_.damaged_layers().contains(key.digest))
+    (void)store_.verify_layer(key.digest, {});
   if (!segment.ok()) return segment.error();
   if (key.part == wire::BlobPart::kChunkList) return layers::chunk_list(*segment);
   std::string frame = layers::encode_frame(std::move(*segment), key.omitted);

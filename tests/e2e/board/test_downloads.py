@@ -151,7 +151,7 @@ def test_damaged_file_on_the_card(lab):
     tick(lab)
     damage_pack(lab["m1"], files_of("worn")[7][1])
     publish(lab, *image(lab, "worn", 2))
-    assert 2 * FILE_BYTES < sum(tick(lab)) < 3 * FILE_BYTES
+    assert 4 * FILE_BYTES < sum(tick(lab)) < 5 * FILE_BYTES  # the changed file, and the three of the damaged block
 
 
 def test_damaged_block_on_the_server(lab):

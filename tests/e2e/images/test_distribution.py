@@ -10,6 +10,7 @@ import pytest
 from lib.archives import archive_of_layers, busybox_layer, damage_pack, member, random_layer, tar_of, gzip_layer
 from lib.programs import SLEEPER
 from lib.scripted_registry import ScriptedRegistry
+from lib.status import wait_problem
 from lib.tasks import output_of, start_everywhere
 from lib.waiting import wait_for
 
@@ -64,13 +65,16 @@ def test_tag_precedence(lab):
 
 
 def test_corrupt_copy(lab):
-    """A damaged copy is refused, and another node sends the image."""
+    """A node notices that its copy is damaged when it sends it, and another node sends the image."""
     noise = os.urandom(50_000)
     layer = gzip_layer(tar_of([member("note", data=b"precious"), member("noise", data=noise)]))
     load(lab, ["w1"], "notes:3", layer)
     damage_pack(lab["w1"], noise)
-    assert "No such image: notes:3" in read_note_on(lab, "w3", "notes:3")
+    lab["m1"].es("service", "create", "-d", "--name", "waits", "--constraint", "node.hostname==w3", "notes:3", *SLEEPER[1:])
+    assert "notes:3" in wait_problem(lab["m1"], "image-damaged", "w1")["Cause"]
     load(lab, ["w2"], "notes:3", layer)
+    lab["m1"].wait_running("waits", 1, 90)
+    lab["m1"].es("service", "rm", "waits")
     assert {read_note_on(lab, name, "notes:3") for name in ("w3", "w4", "w5")} == {"precious"}
 
 

@@ -111,7 +111,7 @@ def test_damage_is_repaired_from_another_node(lab):
     release = Release(lab, "worn").load(lab["m1"]).load(lab["w1"])
     damage_pack(lab["w1"], release.contents[9])
     sent = lab["m1"].metric(SENT)
-    release.create("worn", "w1", "sh", "-c", f"cat /app/* | md5sum | grep {release.checksum} && exec {' '.join(SLEEPER[1:])}")
+    release.create("worn", "w1", "sh", "-c", f"cat /app/* | md5sum | grep {release.checksum} && sleep 1d")
     wait_for("a task with the right files", lambda: checksum_in(lab, "worn") == release.checksum, 60)
     assert lab["m1"].metric(SENT) - sent < FILE_BYTES
     wait_for("no problem of images", lambda: ("image-damaged", "w1") not in problems(lab["m1"]))
@@ -123,7 +123,7 @@ def test_damage_is_repaired_from_the_registry(lab):
     release.name = lab.registry.add("pulled", *release.layers)
     lab["w1"].es("image", "pull", release.name)
     damage_pack(lab["w1"], release.contents[9])
-    release.create("pulled", "w1", "sh", "-c", f"cat /app/* | md5sum | grep {release.checksum} && exec {' '.join(SLEEPER[1:])}")
+    release.create("pulled", "w1", "sh", "-c", f"cat /app/* | md5sum | grep {release.checksum} && sleep 1d")
     wait_for("a task with the right files", lambda: checksum_in(lab, "pulled") == release.checksum, 60)
     remove(lab, "pulled")
 
@@ -133,10 +133,8 @@ def test_only_copy_is_damaged(lab):
     board = lab["w1"]
     release = Release(lab, "single").load(board)
     damage_pack(board, release.contents[9])
-    release.create("single", "w1", *SLEEPER[1:])
-    (task,) = lab["m1"].wait_running("single", 1)
-    lab["m1"].es("exec", "single", "killall", "-9", "sleep", check=False)
-    board.docker("kill", task["ID"], check=False)
+    release.create("single", "w1", "sh", "-c", "sleep 1d; false")
+    wait_for("a failure", lambda: lab["m1"].call("exec", "single", "killall", "sleep").returncode == 0 or len(lab["m1"].tasks("single")) > 1)
     assert "image load" in wait_problem(lab["m1"], "image-damaged", "w1")["Command"]
     wait_for("a task from the damaged image", lambda: len(checksum_in(lab, "single")) == 32)
     release.load(board)
