@@ -69,7 +69,7 @@ Status verify_blocks(Recipe& recipe, PackReader& packs, const os::Cancellation& 
                      std::set<uint32_t>& damaged_extents) {
   Status damage;
   Extent last;
-  ES_CHECK(recipe.for_each_extent([&](uint32_t number, const Extent& extent) -> Status {
+  const auto verify = [&](uint32_t number, const Extent& extent) -> Status {
     ES_CHECK(cancellation.check());
     if (extent.pack == last.pack && extent.position == last.position &&
         extent.stored_bytes == last.stored_bytes)
@@ -83,7 +83,8 @@ Status verify_blocks(Recipe& recipe, PackReader& packs, const os::Cancellation& 
     damage = stored.error();
     damaged_extents.insert(number);
     return {};
-  }));
+  };
+  ES_CHECK(recipe.for_each_extent(verify));
   return damage;
 }
 

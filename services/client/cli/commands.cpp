@@ -127,7 +127,7 @@ constexpr std::array kCommands{
     Command{"bundle dismiss", "", "NAME",
             "End the problems of the bundles of this name in `status`", bundle_dismiss},
     Command{"upgrade", "", "[OPTIONS] [FILE]",
-            "Upgrade all nodes to the latest release, or from a bundle", upgrade_cluster},
+            "Upgrade all boards to the latest version, or from a bundle", upgrade_cluster},
     Command{"network create", "", "[OPTIONS] NAME", "Create a network for tasks", network_create},
     Command{"network ls", "network list", "[OPTIONS]", "List networks", network_ls},
     Command{"network inspect", "", "[OPTIONS] NETWORK [NETWORK...]",

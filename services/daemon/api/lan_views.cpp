@@ -90,7 +90,7 @@ std::vector<schema::NetworkOverlap> network_overlaps(const Backends& backends) {
       if (all.back().lan == overlap->lan) all.back().nodes.push_back(node);
     }
   };
-  // After a restart without a quorum, the tables are those of the last snapshot.
+  // After a restart without a quorum, the tables may lack the last changes.
   const state::Tables* const tables = backends.cluster.tables();
   if (tables != nullptr && backends.membership.status().leader) {
     for (const auto& [id, network] : tables->rows<Network>()) check(*network);

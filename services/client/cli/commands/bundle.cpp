@@ -96,7 +96,7 @@ struct SiteFlags {
 };
 
 void declare_series(Syntax& syntax, bundle::Manifest& manifest) {
-  syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
+  syntax.value("name", "NAME", "Name of the bundle's channel (default \"default\")",
                [&manifest](const std::string& text) {
                  manifest.name = text;
                  return bundle::check_bundle_name(text);
@@ -104,7 +104,7 @@ void declare_series(Syntax& syntax, bundle::Manifest& manifest) {
   syntax.text(manifest.min_version, "min-version", "VERSION",
               "Least edgeswarm for the stacks (default: MAJOR.MINOR of this one)");
   syntax.value("sequence", "N",
-               "Sequence number in the series; nodes reject older bundles (default: Unix time)",
+               "Sequence number in the channel; boards reject older bundles (default: Unix time)",
                [&manifest](const std::string& text) -> Status {
                  ES_TRY(manifest.sequence, parse_count(text));
                  return {};
@@ -112,7 +112,7 @@ void declare_series(Syntax& syntax, bundle::Manifest& manifest) {
 }
 
 void declare_site_changes(Syntax& syntax, bundle::Manifest& to) {
-  syntax.flag(to.prunes, "prune", "Remove the stacks of this series that the bundle lacks");
+  syntax.flag(to.prunes, "prune", "Remove the stacks of this channel that the bundle lacks");
   syntax.texts(to.urls, "url", "URL", "Move the channel to this URL once that works; up to two");
   syntax.value("window", "HOURS", "Replace the channel's bundle-window; \"any\" removes it",
                [&to](const std::string& text) -> Status {

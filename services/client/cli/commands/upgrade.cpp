@@ -94,8 +94,8 @@ Result<int> upgrade_cluster(Call& call) {
   bool detaches = false;
   std::string to, key_file = default_key_file();
   Syntax syntax(call, {"upgrade", "upgrade new.bundle < unlock-key.txt", "upgrade --rollback"});
-  syntax.text(to, "to", "VERSION", "Download this release instead of the latest");
-  syntax.text(key_file, "k,key", "FILE", "Sign the release with this key, not the default");
+  syntax.text(to, "to", "VERSION", "Download this version instead of the latest");
+  syntax.text(key_file, "k,key", "FILE", "Sign the download with this key, not the default");
   syntax.flag(is_rollback, "rollback",
               "Go back to the programs and systems from before the last upgrade");
   syntax.flag(detaches, "d,detach", "Do not wait for the nodes; `edgeswarm status` shows the rest");
