@@ -19,8 +19,7 @@ class BlockCompressor {
  public:
   BlockCompressor();
 
-  // Returns a zstd frame, valid until the next call; empty if it would not be smaller. The frame
-  // has a checksum, so the kernel reports damage instead of returning wrong bytes.
+  // Returns a zstd frame, valid until the next call; empty if it would not be smaller.
   std::string_view compress(std::string_view block);
 
  private:

@@ -10,6 +10,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/layers/pack_mount.h"
+#include "platform/linux/os/file.h"
 #include "tests/unit/linux_layers/stored_layers.h"
 
 namespace es::layers {
@@ -139,6 +140,18 @@ void check_random_layers(uint64_t first_seed, uint64_t count) {
 }  // namespace
 
 TEST_CASE("random trees are the same in a pack and in a directory") { check_random_layers(0, 8); }
+
+// With zstd's checksum, Linux 7.3 fails on those that end just after the border of a page.
+TEST_CASE("slow: the kernel reads full blocks that end at any offset in a page") {
+  if (!is_root()) return;
+  StoredLayers layers;
+  if (skipped_unless(layers.store.can_mount_packs(), "needs loop devices and SquashFS")) return;
+  const std::string content(4096 * kPackBlockBytes, 'x');
+  const std::string diff_id = layers.add(TarBuilder().file("file", content).finish());
+  const std::string point = layers.directory.path() + "/point";
+  const auto mount = PackMount::mount(layers.pack_path(diff_id), point);
+  CHECK((os::read_file(point + "/tree/file", content.size()).value_or("") == content));
+}
 
 TEST_CASE("slow: many random trees are the same in a pack and in a directory") {
   check_random_layers(100, 100);
