@@ -134,7 +134,7 @@ def test_only_copy_is_damaged(lab):
     release = Release(lab, "single").load(board)
     damage_pack(board, release.contents[9])
     release.create("single", "w1", "sh", "-c", "sleep 1d; false")
-    wait_for("a failure", lambda: lab["m1"].call("exec", "single", "killall", "sleep").returncode == 0 or len(lab["m1"].tasks("single")) > 1)
+    wait_for("a failure", lambda: not lab["m1"].call("exec", "single", "killall", "sleep").returncode or len(lab["m1"].tasks("single")) > 1)
     assert "image load" in wait_problem(lab["m1"], "image-damaged", "w1")["Command"]
     wait_for("a task from the damaged image", lambda: len(checksum_in(lab, "single")) == 32)
     release.load(board)
