@@ -5,6 +5,7 @@ import re
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGES = sorted(str(path.relative_to(ROOT / "docs/guide")) for path in (ROOT / "docs/guide").rglob("*.md"))
 OPTION = re.compile(r"^  (?:(-\w),? |    )(--[\w-]+)?( ?[^ \n])?", re.M)
 
 
@@ -77,7 +78,7 @@ def faults_in(page):
             yield f"no command has the flag {flag[0]}"
 
 
-@pytest.mark.parametrize("page", sorted(path.name for path in (ROOT / "docs/guide").glob("*.md")))
+@pytest.mark.parametrize("page", PAGES)
 def test_page(page):
     assert list(faults_in((ROOT / "docs/guide" / page).read_text(encoding="utf-8"))) == []
 
@@ -85,7 +86,7 @@ def test_page(page):
 def test_index():
     """The index links to every page."""
     index = (ROOT / "docs/guide/README.md").read_text(encoding="utf-8")
-    assert [path.name for path in (ROOT / "docs/guide").glob("*.md") if f"]({path.name})" not in index] == ["README.md"]
+    assert [page for page in PAGES if f"]({page})" not in index] == ["README.md"]
 
 
 @pytest.mark.parametrize("text, fault", [

@@ -91,6 +91,20 @@ def make_image(lab, name):
     return lab.write("debian.tar", archive_of_layers(layers, name if name in OTHER_IMAGES else name.rpartition("/")[2], settings))
 
 
+def make_caddy_image(lab, trusted=None):
+    """Returns the path of an archive that stands in for "caddy:2", with conda-forge's Caddy. `trusted`: the file of its only CA."""
+    files = {"/bin/caddy": f"{CACHE}/bin/caddy"} | {path: path for path in libraries_of(["/bin/true"])}  # it needs the loader
+    if trusted:
+        files["/etc/ssl/certs/ca-certificates.crt"] = trusted
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w") as tar:
+        for path, source in files.items():
+            tar.add(os.path.realpath(source), path)
+    settings = {"Cmd": ["caddy", "run", "--config", "/etc/caddy/Caddyfile", "--adapter", "caddyfile"],
+                "Env": ["PATH=/bin", "XDG_CONFIG_HOME=/config", "XDG_DATA_HOME=/data"]}
+    return lab.write("caddy.tar", archive_of_layers([busybox_layer(lab), gzip_layer(out.getvalue())], "caddy:2", settings))
+
+
 def make_node_image(lab):
     """Returns the path of an archive that stands in for "node:22-alpine", for `docker import`.
 

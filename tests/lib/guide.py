@@ -36,6 +36,12 @@ def normalized(line):
     return line
 
 
+def replaced(text, replacements):
+    for old, new in replacements.items():
+        text = text.replace(old, new)
+    return text
+
+
 def run_in_terminal(command, typed, environment):
     """Returns the exit status and the output of a command in a terminal of 80 columns. `typed` is its standard input."""
     ours, theirs = pty.openpty()
@@ -63,8 +69,10 @@ class Reader:
         self.before_command = lambda command: None  # for what happens while the reader waits
         self.transcript = ""
         self.replacements = {}  # of texts in commands, such as the URLs of examples
+        self.file_replacements = {}  # the same, in the files that are saved
+        self.environment = {}  # further variables of each shell
         self.followed = set()  # (page, heading)
-        self._hosts = lab.write("hosts", "".join(f"{PREFIX}.{number} pi-{number}\n" for number in range(1, MAX_BOARDS + 1)))
+        self.hosts_file = lab.write("hosts", "".join(f"{PREFIX}.{number} pi-{number}\n" for number in range(1, MAX_BOARDS + 1)))
         os.chmod(lab.write("bin/sudo", '#!/bin/sh\nexec "$@"\n'), 0o755)
         os.symlink(lab.binary, os.path.join(lab.directory, "bin/edgeswarm"))
 
@@ -90,7 +98,7 @@ class Reader:
         outputs = []
         for language, block in self.sections(page)[heading]:
             if language not in ("console", "text"):
-                (self.home(self.file_host) / re.match(r"# (\S+)\n", block)[1]).write_text(block)
+                self._save(re.match(r"# (\S+)\n", block)[1], replaced(block, self.file_replacements))
                 continue
             for host, command, shown in re.findall(r"^([\w-]+)\$ (.*)\n((?:(?![\w-]+\$ ).*\n)*)", block, re.M):
                 self.before_command(command)
@@ -98,24 +106,31 @@ class Reader:
         self.followed.add((page, heading))
         return outputs
 
+    def _save(self, name, text):
+        (self.home(self.file_host) / name).write_text(text)
+
     def _completed(self, match):
         printed = re.findall(re.escape(match[1]) + r"[\w-]+", self.transcript)
         assert printed, f"no command has printed {match[0]}"
         return printed[-1]
 
-    def _run(self, host, command, shown, typed):
-        line = re.sub(r"([\w.-]+)…", self._completed, command).replace("/media/usb", str(self.home("usb")))
-        for shown_text, text in self.replacements.items():
-            line = line.replace(shown_text, text)
-        environment = {"PATH": f"{self.lab.directory}/bin:{os.environ['PATH']}", "HOME": str(self.home(host)), "TERM": "xterm",
-                       **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}}
+    def _shell(self, host, line):
+        """The command line and the environment that run a line of a shell on a machine."""
+        line = line.replace("/media/usb", str(self.home("usb")))
+        environment = {"PATH": f"{self.lab.directory}/bin:{os.environ['PATH']}", "HOME": str(self.home(host))}
         machine = self.lab.lan.machine
         if host != "laptop":
             machine = self.lab[host].machine
             environment["EDGESWARM_HOST"] = f"unix://{self.lab[host].socket_path}"
             line = line.replace("/var/lib/edgeswarm", self.lab[host].data_dir)
-        script = f"mount --bind {self._hosts} /etc/hosts && cd && {line}"
-        status, output = run_in_terminal(machine.inside("unshare", "--mount", "bash", "-c", script), typed, environment)
+        script = f"mount --bind {self.hosts_file} /etc/hosts && cd && {line}"
+        return machine.inside("unshare", "--mount", "bash", "-c", script), environment
+
+    def _run(self, host, command, shown, typed):
+        line = replaced(re.sub(r"([\w.-]+)…", self._completed, command), self.replacements)
+        shell, environment = self._shell(host, line)
+        sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
+        status, output = run_in_terminal(shell, typed, {**environment, **self.environment, **sanitizers, "TERM": "xterm"})
         self.transcript += output
         print(f"{host}$ {command}\n{output}", end="")
         if (status != 0) != (bool(FAILURE.match(normalized(shown))) or "\nWRONG " in shown):
@@ -125,3 +140,24 @@ class Reader:
             pattern = ".*".join(map(re.escape, normalized(expected).split("…")))
             assert any(re.fullmatch(pattern, one) for one in lines), f"`{command}` has not printed {expected!r}: {output[-900:]}"
         return output
+
+
+class LaptopReader(Reader):
+    """Has one shell on a Laptop (laptop.py), which keeps its directory. `environment`: further variables of that shell."""
+
+    def __init__(self, laptop, environment):
+        super().__init__(laptop.lab, "laptop")
+        self._machine = laptop.machine
+        self.environment = {**laptop.environment, **environment, "PATH": f"{laptop.directory}/bin:{environment['PATH']}"}
+        self._directory_file = pathlib.Path(self.lab.write("reader-directory", laptop.directory))
+
+    @property
+    def directory(self):
+        return pathlib.Path(self._directory_file.read_text().strip())
+
+    def _save(self, name, text):
+        (self.directory / name).write_text(text)
+
+    def _shell(self, host, line):
+        assert host == "laptop", host
+        return self._machine.inside("bash", "-c", f"cd {self.directory} && {line} && pwd >{self._directory_file}"), {}

@@ -1,4 +1,5 @@
 """The guide as MkDocs builds it."""
+import html
 import json
 import os
 import re
@@ -10,6 +11,8 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 MKDOCS = Path(os.environ.get("EDGESWARM_CACHE") or Path.home() / ".cache/edgeswarm", "mkdocs/bin/mkdocs")
 SOURCE_URL = "https://example.invalid/blob/main/"
+REFERENCE = ("boards", "compose-*", "container-environment", "data-reference", "differences-*", "formatting", "labels", "releases",
+             "scheduled-jobs", "service-flags", "stability", "task-settings")
 
 pytestmark = pytest.mark.skipif(not MKDOCS.exists(), reason="needs the MkDocs of `./dev tools guide`")
 
@@ -25,14 +28,25 @@ def site(tmp_path_factory):
 @pytest.fixture
 def pages(site):
     """The HTML file for each Markdown file."""
-    return {path: site / path.stem.replace("README", "") / "index.html" for path in ROOT.glob("docs/guide/*.md")}
+    guide = ROOT / "docs/guide"
+    places = {path: path.relative_to(guide).with_suffix("") for path in guide.rglob("*.md")}
+    places |= {path: f"reference/{path.stem}" for name in REFERENCE for path in ROOT.glob(f"docs/{name}.md")}
+    places |= {guide / "README.md": "", ROOT / "config/examples/README.md": "examples"}
+    return {path: site / place / "index.html" for path, place in places.items()}
+
+
+@pytest.fixture
+def search_entries(site):
+    return json.loads((site / "search/search_index.json").read_text())["docs"]
 
 
 def test_each_link_leads_to_the_site_or_the_repository(site, pages):
-    for page in pages.values():
+    """No link leads to the repository for something that the site has."""
+    for page in site.rglob("index.html"):
         for name, anchor in re.findall(r'<(?:a|img|script) [^>]*(?:href|src)="([^"#]*)#?([^"]*)"', page.read_text()):
             if name.startswith(SOURCE_URL):
-                assert (ROOT / name.removeprefix(SOURCE_URL)).exists(), page
+                path = ROOT / name.removeprefix(SOURCE_URL)
+                assert path.exists() and path not in pages and not path.is_relative_to(ROOT / "config/examples"), (page, name)
             elif "://" not in name:
                 target = (page.parent / name).resolve()
                 target = target / "index.html" if target.is_dir() else target
@@ -40,9 +54,19 @@ def test_each_link_leads_to_the_site_or_the_repository(site, pages):
                 assert not anchor or f'id="{anchor}"' in target.read_text(), (page, name, anchor)
 
 
-def test_the_search_knows_each_page(site, pages):
-    index = json.loads((site / "search/search_index.json").read_text())
-    assert {site / entry["location"].partition("#")[0] / "index.html" for entry in index["docs"]} == set(pages.values())
+def test_the_search_knows_each_page(site, pages, search_entries):
+    known = {site / entry["location"].partition("#")[0] / "index.html" for entry in search_entries}
+    assert known == set(site.rglob("index.html")) and known >= set(pages.values())
+
+
+@pytest.mark.parametrize("word, page", [("cron", "reference/scheduled-jobs/"), ("env_file", "reference/compose-keys/")])
+def test_the_search_finds_the_reference(search_entries, word, page):
+    assert any(entry["location"].startswith(page) and re.search(rf"\b{word}\b", entry["text"]) for entry in search_entries)
+
+
+def test_the_examples_are_shown_whole(site):
+    for path in ROOT.glob("config/examples/*/compose.yaml"):
+        assert path.read_text() in html.unescape((site / "examples" / path.parent.name / "index.html").read_text()), path
 
 
 def test_each_page_has_the_same_blocks_as_on_github(pages):

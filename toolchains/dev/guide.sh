@@ -1,6 +1,6 @@
 # usage: [ES_SOURCE_URL=URL] ./dev guide
 #
-# Build docs/guide as a searchable web site in build/guide, with MkDocs. Links that leave the guide lead to URL, such as
+# Build the guide, its reference and the examples as a searchable web site in build/guide, with MkDocs. Other links lead to URL, such as
 # https://github.com/OWNER/NAME/blob/main, or else to this checkout. To see it, run `python3 -m http.server -d build/guide`.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/packages.bash

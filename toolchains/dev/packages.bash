@@ -236,6 +236,7 @@ fetch_e2e_tools() {
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_stock_system || warn "cannot fetch Debian 13 with cloud-init"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
+  [[ -x $EDGESWARM_CACHE/bin/pebble ]] || fetch_from_package pebble usr/bin/pebble "$EDGESWARM_CACHE/bin" || warn "cannot fetch Pebble"
   fetch_from_conda ntfy=2.21.0 ntfy "$EDGESWARM_CACHE/bin" || warn "cannot fetch ntfy"
   fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"
   [[ -x $EDGESWARM_CACHE/bin/rclone ]] || fetch_from_package rclone usr/bin/rclone "$EDGESWARM_CACHE/bin" || warn "cannot fetch rclone"

@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import os
+import pathlib
 import ssl
 import subprocess
 import threading
@@ -10,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib.guide import Reader
 from lib.lab import CACHE, ROOT
 from lib.lan import PREFIX
 from lib.waiting import TIMEOUT_SCALE, wait_for
@@ -78,6 +80,12 @@ class Client:
     def __exit__(self, *_):
         self._is_over.set()
         self._thread.shutdown()
+
+
+def test_the_page_shows_the_example():
+    for _, block in Reader.sections("https.md")["On a LAN, with your own root"]:
+        name, text = block.removeprefix("# ").split("\n", 1)
+        assert pathlib.Path(ROOT, "config/examples/https", name).read_text().endswith(text), name
 
 
 @pytest.mark.parametrize("service", ["site_web", "site_caddy"])

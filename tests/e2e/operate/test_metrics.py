@@ -22,7 +22,7 @@ from lib.waiting import Failed, wait_for
 
 PORT = 9323
 EXAMPLE = f"{ROOT}/config/examples/metrics"
-GUIDE = pathlib.Path(ROOT, "docs/guide/metrics.md").read_text()
+GUIDE = "".join(pathlib.Path(ROOT, "docs/guide", page).read_text() for page in ("metrics.md", "reference/metrics.md"))
 DOCUMENTED = set(re.findall(r"^\| `(\w+)` \|", GUIDE, re.M))
 NAME = r"\b(?:edgeswarm|process)_\w+"
 
