@@ -26,7 +26,7 @@ THIRD_PARTY = ("nlohmann/json_fwd.hpp", "nlohmann/json.hpp", "doctest/doctest.h"
 OTHER_PROCESSORS = "_(arm|aarch64).h" if os.uname().machine == "x86_64" else "_(x86|x86_64).h"
 # Besides these, a name such as std::vector needs the header of the same name.
 DECLARED_IN = {
-    "algorithm": r"ranges|sort|find|(count|find|copy|remove)_if|(all|any|none)_of|clamp",
+    "algorithm": r"ranges(?!::subrange)|sort|find|(count|find|copy|remove)_if|(all|any|none)_of|clamp",
     "bit": "endian|rotl|popcount|bit_cast",
     "charconv": "(from|to)_chars",
     "cstring": "mem(cpy|set|cmp)|str(len|error)",

@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+from lib.advice import commands_in, follow_advice, run
 from lib.archives import archive_of_layers, busybox_layer, damage_pack, gzip_layer, member, tar_of
 from lib.programs import SLEEPER
 from lib.scripted_registry import ScriptedRegistry
@@ -39,8 +40,11 @@ class Release:
         self.name, self.lab = f"{name}:{build}", lab
         self.checksum = hashlib.md5(b"".join(self.contents)).hexdigest()
 
+    def archive(self):
+        return self.lab.write("release.tar", archive_of_layers(self.layers, self.name))
+
     def load(self, board):
-        board.es("image", "load", "-i", self.lab.write("release.tar", archive_of_layers(self.layers, self.name)))
+        board.es("image", "load", "-i", self.archive())
         return self
 
     def create(self, name, board, *command):
@@ -135,11 +139,9 @@ def test_only_copy_is_damaged(lab):
     damage_pack(board, release.contents[9])
     release.create("single", "w1", "sh", "-c", "sleep 1d; false")
     wait_for("a failure", lambda: not lab["m1"].call("exec", "single", "killall", "sleep").returncode or len(lab["m1"].tasks("single")) > 1)
-    assert "image load" in wait_problem(lab["m1"], "image-damaged", "w1")["Command"]
+    (advised,) = commands_in(wait_problem(lab["m1"], "image-damaged", "w1")["Command"])
     wait_for("a task from the damaged image", lambda: len(checksum_in(lab, "single")) == 32)
-    release.load(board)
-    assert wait_problem(lab["m1"], "image-damaged", "w1")["Command"] == "edgeswarm restart single"
-    lab["m1"].es("restart", "single")
+    assert run(board, advised, {"FILE": release.archive()}).returncode == 0
+    follow_advice(lab["m1"], "image-damaged", "w1")  # the task still has the damaged copy
     wait_for("a task with the right files", lambda: checksum_in(lab, "single") == release.checksum, 60)
-    assert ("image-damaged", "w1") not in problems(lab["m1"])
     remove(lab, "single")
