@@ -16,9 +16,13 @@ namespace {
 // It creates each name once, in a directory that it has created itself, so it meets no link.
 class DirectoryWriter {
  public:
-  DirectoryWriter(const LayerTree& tree, Recipe& recipe, const std::string& packs_dir,
+  DirectoryWriter(const LayerTree& tree, const ExtentTable& extents, const std::string& packs_dir,
                   const os::FileHandle& root, const LayerLimits& limits)
-      : tree_(tree), recipe_(recipe), packs_(packs_dir), root_(root), space_(root.get(), limits) {}
+      : tree_(tree),
+        extents_(extents),
+        packs_(packs_dir),
+        root_(root),
+        space_(root.get(), limits) {}
 
   // `path`: empty, or with a slash at its end. LayerTree bounds the depth.
   Status fill(const os::FileHandle& directory, LayerTree::InodeId id, const std::string& path);
@@ -30,7 +34,7 @@ class DirectoryWriter {
   Status write_content(int file, const LayerTree::Inode& inode);
 
   const LayerTree& tree_;
-  Recipe& recipe_;
+  const ExtentTable& extents_;
   PackReader packs_;
   const os::FileHandle& root_;
   SpaceGuard space_;
@@ -93,9 +97,9 @@ Result<bool> DirectoryWriter::create(int parent, const char* name, LayerTree::In
 Status DirectoryWriter::write_content(int file, const LayerTree::Inode& inode) {
   bool ends_with_hole = false;
   for (uint32_t number = 0; number < count_extents(inode.size); ++number) {
-    ES_TRY(const Extent extent, recipe_.extent(inode.first_extent + number));
+    const Extent extent = extents_.get(inode.first_extent + number);
     const size_t size = extent_bytes(inode.size, number);
-    ends_with_hole = extent.stored_bytes == 0;
+    ends_with_hole = extent.position != 0 && extent.stored_bytes == 0;
     if (ends_with_hole) {
       if (lseek(file, static_cast<off_t>(size), SEEK_CUR) < 0) return os::os_error("cannot write");
       continue;
@@ -136,7 +140,13 @@ Status write_layer_directory(const LayerTree& tree, Recipe& recipe, const std::s
                              const std::string& directory, const LayerLimits& limits) {
   if (mkdir(directory.c_str(), 0700) != 0) return os::os_error("cannot create " + directory);
   ES_TRY(const os::FileHandle root, os::open_file(directory, O_RDONLY | O_DIRECTORY));
-  DirectoryWriter writer(tree, recipe, packs_dir, root, limits);
+  // The tree has another order than the archive, so each file might need another record.
+  ExtentTable extents;
+  ES_CHECK(recipe.for_each_extent([&](uint32_t number, const Extent& extent) {
+    extents.put(number, extent);
+    return Status();
+  }));
+  DirectoryWriter writer(tree, extents, packs_dir, root, limits);
   ES_CHECK(writer.fill(root, LayerTree::kRoot, ""));
   return writer.set_metadata(root, ".", LayerTree::kRoot);
 }
