@@ -135,7 +135,7 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
   Plan plan;
   const state::ImageCatalog catalog(tables);
   for (const auto& use : catalog.uses()) choose(rank(tables, liveness, use), use, plan);
-  // An image of a registry enters the catalog when the first of these nodes reports its copy.
+  // A failover must not wait for a registry, whose images are not in the catalog.
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (!copy->wants_failover()) continue;
     for (const std::string& image : state::images_of_users(tables, *copy)) {

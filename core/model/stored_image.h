@@ -40,13 +40,16 @@ struct StoredImage {
   bool is_superseded = false;  // a service has used it, and has moved on beyond its rollback
   WallTime named_at = {};      // when it got its `sequence`; for display only
   uint64_t load_count = 0;     // how often a user has loaded or tagged it on this node
+  // Set by the leader: no node had loaded this image. The node keeps it only for a failover.
+  bool is_from_registry = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &StoredImage::name), field(2, "Digest", &StoredImage::digest),
       field(3, "Platform", &StoredImage::platform), field(4, "State", &StoredImage::state),
       field(5, "Sequence", &StoredImage::sequence),
       field(6, "Superseded", &StoredImage::is_superseded),
-      field(7, "NamedAt", &StoredImage::named_at), field(8, "LoadCount", &StoredImage::load_count));
+      field(7, "NamedAt", &StoredImage::named_at), field(8, "LoadCount", &StoredImage::load_count),
+      field(9, "FromRegistry", &StoredImage::is_from_registry));
   bool operator==(const StoredImage&) const = default;
 };
 

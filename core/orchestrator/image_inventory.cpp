@@ -55,7 +55,10 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
                    WallTime wall) {
   const auto known = draft.node(id);
   if (!known) return;
+  const state::ImageCatalog catalog(draft.base());
   for (StoredImage& image : reported) {
+    image.is_from_registry =
+        image.state != ImageState::kLoaded && catalog.find(image.digest).empty();
     image.sequence = 0;
     image.is_superseded = false;
     image.named_at = {};

@@ -19,7 +19,15 @@ std::string without_tag(const std::string& name) { return name.substr(0, name.rf
 ImageCatalog::ImageCatalog(const Tables& tables) : tables_(tables) {
   for (const auto& [id, node] : tables.rows<Node>()) {
     for (const StoredImage& image : node->images) {
-      entries_[image.digest].push_back({&*node, &image});
+      if (!image.is_from_registry) entries_.try_emplace(image.digest);
+    }
+  }
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    for (const StoredImage& image : node->images) {
+      // If a user has since loaded the same image, the registry's copies count as copies of it.
+      const auto same_digest = entries_.find(image.digest);
+      if (same_digest == entries_.end()) continue;
+      same_digest->second.push_back({&*node, &image});
       if (!image.name.empty()) entries_[image.name].push_back({&*node, &image});
     }
   }

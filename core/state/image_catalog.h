@@ -1,6 +1,7 @@
 #pragma once
 // ImageCatalog: an index over the loaded images that the nodes have reported. It resolves names,
-// and finds the images that services depend on.
+// and finds the images that services depend on. It leaves out the images of registries, which nodes
+// report for a failover, so that their names still mean what the registry says.
 
 #include <cstddef>
 #include <map>

@@ -4,6 +4,8 @@
 
 #include <doctest.h>
 
+#include "core/state/image_catalog.h"
+
 namespace es::orchestrator {
 namespace {
 
@@ -45,6 +47,37 @@ TEST_CASE("an image is superseded when it leaves the rollback, until it gets a n
   record_images(draft, node.id, {build('1', "app:1"), build('3'), build('4')});
   CHECK(superseded().empty());
   CHECK(draft.node(node.id)->images.at(0).sequence == 3);
+}
+
+TEST_CASE("an image that nodes keep only for a failover does not count as a loaded image") {
+  state::Tables tables;
+  Cluster cluster;
+  cluster.id = ClusterId{{1, 1}};
+  cluster.feature_level = kFeatureLevel;
+  Node mirror;
+  mirror.id = NodeId{{2, 1}};
+  Node other;
+  other.id = NodeId{{2, 2}};
+  uint64_t index = 1;
+  REQUIRE_FALSE(tables.apply(index, {{}, WallTime{5}, {cluster, mirror, other}}).refused);
+  const std::string digest = "sha256:" + std::string(64, 'a');
+  const auto report = [&](const Node& node, std::optional<ImageState> state) {
+    state::Draft draft(tables);
+    std::vector<StoredImage> images;
+    if (state) images.push_back({"db:1", digest, {"arm64", "linux", ""}, *state});
+    record_images(draft, node.id, images);
+    REQUIRE_FALSE(tables.apply(++index, {{}, WallTime{5}, {*draft.node(node.id)}}).refused);
+    return state::ImageCatalog(tables).find("db:1").size();
+  };
+
+  CHECK(report(mirror, ImageState::kFailed) == 0);
+  CHECK(report(mirror, ImageState::kCopied) == 0);
+  CHECK(report(other, ImageState::kCopied) == 0);
+  CHECK(report(other, ImageState::kLoaded) == 2);
+  // The copy of a loaded image outlives the original.
+  CHECK(report(mirror, ImageState::kCopied) == 2);
+  CHECK(report(other, std::nullopt) == 1);
+  CHECK(report(mirror, ImageState::kCopied) == 1);
 }
 
 }  // namespace
