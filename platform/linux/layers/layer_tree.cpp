@@ -174,6 +174,8 @@ Result<LayerTree::InodeId> LayerTree::make_directory(const Key& name) {
   if (old != children_.end() && S_ISDIR(inodes_[old->second].mode)) return old->second;
   const bool is_opaque = old != children_.end() && is_whiteout(inodes_[old->second]);
   ES_TRY(const InodeId id, create(name, S_IFDIR | 0755));
+  // This is what mkdir() does, so Docker gives the directory the same group.
+  if ((inodes_[name.first].mode & S_ISGID) != 0) inodes_[id].gid = inodes_[name.first].gid;
   if (is_opaque) make_opaque(id);
   return id;
 }

@@ -62,8 +62,9 @@ def test_layers(lab):
     assert unlisted_differences(flat(DOCKER["layers"]), flat(seen)) == {}
     assert seen["sparse-gnu"] == seen["sparse-pax-1.0"]
     assert seen["devices"]["t/disk"].startswith("brw------- 0:6 8,12c")
-    assert [name for name in seen if seen[name].get("save") != "the same layer"] \
-        == ["hard-link-to-lower-layer", "replaced"]
+    for layer, path in (("directories", "t/old/implied"), ("directories", "tmp"), ("through-links", "t/usr/new")):
+        assert seen[layer][path] == f"{DOCKER['layers'][layer][path]} time={container_environment.TIME}"
+    assert [name for name in seen if seen[name].get("save") != "the same layer"] == ["hard-link-to-lower-layer"]
 
 
 @pytest.mark.parametrize("runtime", ("crun", "runc"))
