@@ -15,7 +15,7 @@ BLOCK = re.compile(r"^```yaml\n(.*?)^```|^\n((?:(?:    [^\n]*)\n)+)", re.M | re.
 
 
 def documented_files():
-    for page in sorted(page for pattern in ("README.md", "docs/*.md", "docs/guide/*.md") for page in pathlib.Path(ROOT).glob(pattern)):
+    for page in sorted(page for pattern in ("README.md", "docs/*.md", "docs/guide/**/*.md") for page in pathlib.Path(ROOT).glob(pattern)):
         for number, found in enumerate(BLOCK.finditer(page.read_text())):
             text = textwrap.dedent(found[1] or found[2])
             if re.search(r"^(services|jobs):", text, re.M) and "runs-on" not in text:
