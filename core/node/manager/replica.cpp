@@ -397,7 +397,7 @@ void Replica::apply(raft::Index index, const state::Change& change, ReplicaOutpu
   out.applied.push_back({index, change.id, applied.refused});
   for (state::Event& event : applied.events) {
     grown_bytes_ += state::growth_bytes(tables_, event);
-    // A manager that starts without a quorum has only its snapshot, and must call for help.
+    // A manager that starts without a quorum may lack the last entries, and must call for help.
     const auto* cluster = std::get_if<state::Altered<Cluster>>(&event);
     if (cluster != nullptr && cluster->before && cluster->after &&
         cluster->before->alerts != cluster->after->alerts)

@@ -1,5 +1,5 @@
 #pragma once
-// The response to GET /metrics (docs/guide/metrics.md).
+// The response to GET /metrics (docs/guide/reference/metrics.md).
 
 #include "services/daemon/api/backends.h"
 #include "services/shared/http/message.h"

@@ -1,4 +1,5 @@
-// LocalHost: the metrics of the daemon's components and of the board (docs/guide/metrics.md).
+// LocalHost: the metrics of the daemon's components and of the board
+// (docs/guide/reference/metrics.md).
 
 #include "core/state/bounds.h"
 #include "platform/linux/os/process.h"

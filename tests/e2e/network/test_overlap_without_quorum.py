@@ -5,7 +5,7 @@ from lib.status import wait_problem
 
 
 def test_after_a_power_cut(lab):
-    """The tables of the manager are then those of its last snapshot, which has neither the network nor the manager."""
+    """The manager starts alone, so no leader can tell it of the overlap."""
     first = lab.form(("m1", "m2"), ())
     first.es("network", "create", "--subnet", "192.168.9.0/24", "app")
     first.es("service", "create", "--name", "web", "--mode", "global", "--network", "app", *SLEEPER)

@@ -312,7 +312,7 @@ Result<int> node_add(Call& call) {
   syntax.flag(options.is_worker, "worker", "Do not let it become a manager");
   syntax.text(options.package, "package", "PATH",
               "Debian package to install or upgrade to, or a directory with one for each "
-              "architecture (default: download that of the release)");
+              "architecture (default: download that of this version)");
   syntax.flag(options.skips_key, "no-key", "Do not make the board trust your key for bundles");
   syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
               "Address at which other nodes reach the board (default: detected)");
