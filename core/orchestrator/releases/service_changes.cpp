@@ -98,8 +98,10 @@ Result<CommandResult> change_with_undo(Draft& draft, const CommandContext& conte
                                        const StackRelease& release, Service before,
                                        const ServiceSpec& spec, bool is_step) {
   Rollout rollout = before.rollout.value_or(Rollout());
-  if (rollout.stage == RolloutStage::kRolledBack) rollout = {.handover = rollout.handover};
-  if (!is_undone(rollout.stage)) rollout.undo = undo_action(draft, release, before, is_step);
+  if (rollout.stage == RolloutStage::kRolledBack)
+    rollout = {.handover = rollout.handover};
+  else if (!is_undone(rollout.stage))
+    rollout.undo = undo_action(draft, release, before, is_step);
   const bool differs = is_step ? !is_same_version(spec, before.spec) : spec != before.spec;
   const bool is_first_change = rollout.undo == UndoAction::kNone && differs;
   ES_TRY(CommandResult result, change_service(before, spec, draft, context));
