@@ -80,14 +80,13 @@ void RestoreProtocol::advance(Step& step) {
   if (next_search_ && step.now < *next_search_) return;
   const auto notice = own_notice();
   if (!notice) return next_search_.reset();
-  next_search_ = kNever;
+  bool has_unconfirmed = false;
   for (const auto& [id, node] : manager_.tables()->rows<es::Node>()) {
     if (!node->is_unconfirmed || id == step.self) continue;
     step.send(id, node->address, *notice);
-    next_search_ = step.now + backoff_.peek();
+    has_unconfirmed = true;
   }
-  if (*next_search_ == kNever) return;
-  backoff_.next();
+  next_search_ = step.now + (has_unconfirmed ? backoff_ : late_backoff_).next();
   step.out.add(DiscoverManagers{});
 }
 

@@ -10,7 +10,8 @@
 //   records it, and opens the session at the next Register
 //
 // An old manager may lead its own group again, and then asks nobody. So the new managers keep
-// looking for the unconfirmed nodes, at their old addresses and on the LAN.
+// looking for the unconfirmed nodes, at their old addresses and on the LAN. When none is left, they
+// still search the LAN, but rarely: the backup does not know the managers that joined after it.
 
 #include <vector>
 
@@ -22,6 +23,9 @@ namespace es::node {
 // has returned works on its own.
 constexpr Duration kMinRestoreSearchBackoff = seconds(2);
 constexpr Duration kMaxRestoreSearchBackoff = seconds(30);
+// The same when no node is unconfirmed. The backoff begins again when this manager starts, because
+// old boards often get power together with it.
+constexpr Duration kMaxLateSearchBackoff = hours(1);
 // How long a report waits for the list of this node's volumes and mirrors. A node that cannot list them must
 // still get a session.
 constexpr Duration kVolumeListTimeout = seconds(10);
@@ -44,7 +48,7 @@ class RestoreProtocol {
   // The result of DiscoverManagers.
   void managers_found(Step& step, const std::vector<wire::ManagerAddress>& managers) const;
 
-  // Looks for the unconfirmed nodes, if that is due.
+  // Looks for the unconfirmed nodes and for old managers, if that is due.
   void advance(Step& step);
   Instant next_deadline() const { return next_search_.value_or(kNever); }
 
@@ -61,8 +65,9 @@ class RestoreProtocol {
   AgentSession& session_;
   Manager& manager_;
   PeerDiscovery& discovery_;
-  std::optional<Instant> next_search_;  // empty: no search has begun; kNever: all nodes are found
+  std::optional<Instant> next_search_;  // empty: no search has begun
   Backoff backoff_{kMinRestoreSearchBackoff, kMaxRestoreSearchBackoff};
+  Backoff late_backoff_{kMaxRestoreSearchBackoff, kMaxLateSearchBackoff};
   Instant first_asked_at_ = kNever;  // for a report
 };
 
