@@ -258,8 +258,9 @@ void Dispatcher::track(const state::Altered<Task>& task) {
                     task.before->desired_state == task.after->desired_state &&
                     task.before->node_id == task.after->node_id &&
                     task.before->status.state >= TaskState::kAssigned;
-  // When a task ends, its node may leave a network.
-  const bool left = endpoint_of(task.before) && !endpoint_of(task.after);
+  // When a task ends, its node may leave a network. A fenced task has lost its endpoint earlier.
+  const bool left = task.before && !task.before->addresses.empty() &&
+                    !is_terminal(task.before->status.state) && is_terminal(object.status.state);
   const bool frees_files = is_terminal(object.status.state) && has_files(object.spec->container);
   if (!same || left || frees_files) dirty_.insert(object.node_id);
 }

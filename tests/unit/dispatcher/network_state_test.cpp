@@ -60,6 +60,20 @@ TEST_CASE("a node gets the tasks in its networks, and forgets them when it leave
   CHECK(known.empty());
 }
 
+TEST_CASE("a node leaves the network of a task that was fenced before it ended") {
+  NetworkFixture f;
+  Task own = f.member(f.board, 2);
+  own.connectivity = Connectivity::kFenced;
+  std::set<wire::NetworkStateId> known;
+  f.open();
+  f.apply({own});
+  f.receive(known);
+  CHECK(known == std::set{wire::NetworkStateId{f.network.id.bits}});
+  f.apply({NetworkFixture::end_of(own)});
+  f.receive(known);
+  CHECK(known.empty());
+}
+
 TEST_CASE("a node gets the changes of a network that it left and joined again during a gap") {
   NetworkFixture f;
   const Task own = f.member(f.board, 2);
