@@ -102,7 +102,8 @@ std::string obstacle_of(const Round& round, const VolumeCopies& group, const Vol
   std::string fault =
       why_not_owner(draft, round.liveness, group, OwnerCheck(draft, round.liveness, group), *node);
   for (const Ref<VolumeCopy>& one : group) {
-    if (fault.empty() && !has_images(draft, *one, node->id)) fault = "lacks the image of a task";
+    if (fault.empty() && !has_images(draft, *one, node->id))
+      fault = "has not fetched the image of the service yet";
   }
   if (!fault.empty()) return "its mirror is on " + node->description.hostname + ", which " + fault;
   return has_quorum_without_owner(round, *copy)

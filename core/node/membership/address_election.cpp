@@ -339,7 +339,7 @@ FloatingStatus AddressElection::status(Instant now) const {
         "this node hears no other machine on the LAN, and so does not take the floating address; "
         "check its cable, switch or Wi-Fi";
   } else if (status.holder_ip.empty()) {
-    status.error = "no node holds it; one should take it within 8 s";
+    status.error = "no node holds the floating address; one should take it within 8 s";
   }
   return status;
 }
