@@ -68,7 +68,7 @@ case ${1:-} in
   clients) shift; chosen=("${clients[@]}") ;;
   products) shift; chosen=("${products[@]}") ;;
   *)
-    if [[ " ${presets[*]} ${products[*]} ${clients[*]} " == *" $1 "* ]]; then
+    if [[ " ${presets[*]} ${products[*]} ${clients[*]} sim sim-profile " == *" $1 "* ]]; then
       chosen=("$1")
       shift
     fi

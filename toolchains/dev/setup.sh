@@ -19,13 +19,14 @@ lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
 test_tools=(g++ clang-format-19 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
   openssh-client squashfs-tools)
 
-[[ $# != 0 ]] || set -- dev tidy fuzz x86_64 aarch64 armv7 tests jq tmux
+[[ $# != 0 ]] || set -- dev tidy fuzz sim x86_64 aarch64 armv7 tests jq tmux
 packages=() needs_native_sources='' needs_all_sources=''
 for wanted; do
   case $wanted in
     dev) packages+=(clang-19 lld-19) needs_native_sources=1 ;;
     tidy) packages+=(clang-19 clang-tidy-19) needs_native_sources=1 ;;
     fuzz) packages+=(clang-19 libclang-rt-19-dev) needs_native_sources=1 ;;
+    sim | sim-profile) packages+=(clang-19 lld-19 llvm-19 libclang-rt-19-dev libgoogle-perftools-dev) needs_native_sources=1 ;;
     separate | asan | tsan | cov) packages+=(g++) needs_native_sources=1 ;;
     x86_64 | aarch64 | armv7)
       case $wanted in
