@@ -26,7 +26,7 @@ THIRD_PARTY = ("nlohmann/json_fwd.hpp", "nlohmann/json.hpp", "doctest/doctest.h"
 OTHER_PROCESSORS = "_(arm|aarch64).h" if os.uname().machine == "x86_64" else "_(x86|x86_64).h"
 # Besides these, a name such as std::vector needs the header of the same name.
 DECLARED_IN = {
-    "algorithm": r"ranges(?!::subrange)|sort|find|(count|find|copy|remove)_if|(all|any|none)_of|clamp",
+    "algorithm": "ranges|sort|find|(count|find|copy|remove)_if|(all|any|none)_of|clamp",
     "bit": "endian|rotl|popcount|bit_cast",
     "charconv": "(from|to)_chars",
     "cstring": "mem(cpy|set|cmp)|str(len|error)",
@@ -36,6 +36,7 @@ DECLARED_IN = {
     "map": "multimap",
     "memory": "(unique|shared|weak)_ptr|make_(unique|shared)|enable_shared_from_this",
     "optional": "nullopt",
+    "ranges": "ranges::subrange",
     "set": "multiset",
     "sstream": "[io]?stringstream",
     "utility": "exchange",
@@ -84,7 +85,7 @@ def text_errors(path, text, includes):
         todo += new
     if path in included:
         yield f"{path}: includes itself"
-    for name in sorted(set(re.findall(r"\bstd::(\w+)", without_comments_and_strings(text)))):
+    for name in sorted(set(re.findall(r"\bstd::(ranges::subrange|\w+)", without_comments_and_strings(text)))):
         header = next((one for one, names in DECLARED_IN.items() if re.fullmatch(names, name)), name)
         if is_standard(header) and header not in included:
             yield f"{path}: std::{name} needs #include <{header}>"
