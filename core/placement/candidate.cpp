@@ -96,6 +96,7 @@ Resources needed_room(const Service& service) {
 struct VacantSlot {
   size_t node_index = 0;
   Standby room;
+  Resources last_room;         // The part of `room` that its last task had.
   bool has_just_left = false;  // The draft has ended one of them, so the tables still count that.
   uint64_t left_at = 0;        // The log index at which its last task has changed; 0 without one.
 };
@@ -136,6 +137,8 @@ std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref
   vacant.room.resources = needed_room(*service);
   if (is_stopped) vacant.room.stopped = service;
   if (!last) return vacant;
+  vacant.last_room =
+      rest_of(min_of(vacant.room.resources, last->spec->resources.reservations), held);
   vacant.room.resources = rest_of(min_of(vacant.room.resources, largest), held);
   if (vacant.room.resources == Resources()) return std::nullopt;
   vacant.left_at = last->meta.version.index;
@@ -152,11 +155,9 @@ Resources borrowed_from(const Service& service, const std::vector<state::Ref<Tas
   return sum;
 }
 
-// A service that a release prunes has stopped for good.
-bool is_pruned(const state::Draft& draft, const Service& service) {
+bool is_pruned(const state::Draft& draft, const Service& service, ReleasePhase phase) {
   return std::ranges::any_of(draft.all<StackRelease>(), [&](const state::Ref<StackRelease>& one) {
-    return one->phase == ReleasePhase::kUpdating &&
-           std::ranges::count(one->pruned, service.spec.name) > 0;
+    return one->phase == phase && std::ranges::count(one->pruned, service.spec.name) > 0;
   });
 }
 
@@ -177,13 +178,18 @@ std::vector<VacantSlot> vacant_slots(const state::Draft& draft, const std::vecto
   std::vector<VacantSlot> found;
   for (const auto& [id, slots] : homes) {
     const state::Ref<Service> service = draft.service(id);
-    if (service->stopped_by == StoppedBy::kRelease && is_pruned(draft, *service)) continue;
+    // A service that a release prunes gives its room up. If the release fails, the service comes
+    // after the slots that have kept theirs.
+    if (service->stopped_by == StoppedBy::kRelease &&
+        is_pruned(draft, *service, ReleasePhase::kUpdating))
+      continue;
     const std::vector<state::Ref<Task>> tasks = draft.tasks_of_service(id);
     for (const auto& [slot, index] : slots) {
       const auto own =
           std::ranges::equal_range(tasks, slot, {}, [](const auto& task) { return task->slot; });
       auto vacant = vacancy_of(draft, service, {own.begin(), own.end()}, all[index].node->id);
       if (!vacant) continue;
+      if (is_pruned(draft, *service, ReleasePhase::kRollingBack)) vacant->left_at = 0;
       vacant->node_index = index;
       vacant->room.slot = {service->spec.name, slot};
       found.push_back(std::move(*vacant));
@@ -197,6 +203,7 @@ std::vector<VacantSlot> vacant_slots(const state::Draft& draft, const std::vecto
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
                             const Task& task) {
   Candidate candidate = committed_candidate(draft, node, NodeState::kReady);
+  candidate.has_inventory = true;
   const state::Ref<Task> committed = draft.base().task(task.id);
   if (committed && committed->node_id == node->id) candidate.drafted.remove(*committed);
   return candidate;
@@ -270,6 +277,10 @@ void Candidates::keep_room_of_tied_slots(const state::Draft& draft) {
     const Resources borrowed = rest_of(borrowed_from(service, draft.tasks_of_node(node.node->id)),
                                        lent[vacant.node_index]);
     if (!vacant.has_just_left) {
+      // An earlier task may have had more than the last one, and others may have taken that part.
+      if (vacant.last_room != Resources() &&
+          !state::fits(free, kept[vacant.node_index], vacant.room.resources))
+        vacant.room.resources = vacant.last_room;
       if (!state::fits(free, kept[vacant.node_index], vacant.room.resources)) continue;
       state::add(kept[vacant.node_index], vacant.room.resources);
     }

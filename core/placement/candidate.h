@@ -67,7 +67,7 @@ struct Candidate {
 };
 
 // Returns the node as a candidate for a task that is already on it, without counting that task. It
-// keeps room for failovers, but none for slots that restart.
+// is ready and has reported its volumes. It keeps room for failovers, but none for slots that restart.
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
                             const Task& task);
 
