@@ -67,7 +67,8 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
       start_or_wait(wall, local);
       break;
     case ContainerPhase::kRunning:  // an earlier daemon may have begun to stop it
-      if (is_stopped_as_unhealthy(local.task, local.status)) request_stop(wall, local);
+      if (is_stopped_as_unhealthy(local.task, local.status) || local.is_stopped_by_shutdown)
+        request_stop(wall, local);
       break;
     default:
       break;
