@@ -163,6 +163,8 @@ Instant Agent::tick(Instant now, WallTime wall) {
 
 void Agent::supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due) {
   Task& task = local.task;
+  // The disk has missed writes, so this task might run beside its successor, and take its room.
+  if (local.may_be_replaced && controller_.tasks().has_unclaimed()) return;
   if (local.container == ContainerPhase::kNone && local.is_restored) {
     // Do not run a task again that may have completed: nobody here can tell.
     if (runs_once(task)) return;

@@ -92,6 +92,9 @@ struct LocalTask {
   std::vector<std::string> volumes;  // that it mounts by name
   std::vector<BindSource> bind_sources;
   bool is_adopted = false;  // an earlier daemon has started its container
+  // Its record says that it runs, but this daemon has found no process of it. A container without a
+  // record may be its successor.
+  bool may_be_replaced = false;
   bool is_stopped_by_shutdown = false;
   bool is_restart_requested = false;  // for its present container
   std::string eviction_reason;        // why its present container is being killed; empty: it is not

@@ -104,6 +104,11 @@ const DeviceMapping* LocalTasks::taken_device(const DeviceInventory& present,
   return nullptr;
 }
 
+bool LocalTasks::has_unclaimed() const {
+  return std::ranges::any_of(terminating,
+                             [](const auto& one) { return one.second.unclaimed.has_value(); });
+}
+
 bool LocalTasks::has_processes() const {
   return !terminating.empty() || std::ranges::any_of(assigned, [](const auto& one) {
     return owns_process(one.second.container);

@@ -44,6 +44,8 @@ struct LocalTasks {
   // Returns true if the leader was lost in an update, after it had told this node to stop the old
   // task of the slot, and that task has ended.
   bool has_only_stopped_predecessors(const LocalTask& local) const;
+  // Returns true if a container runs that was found without a record.
+  bool has_unclaimed() const;
   // Returns true if any container of this node still has a process.
   bool has_processes() const;
 };

@@ -36,7 +36,7 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
       local.status.container.health = HealthState::kHealthy;
     local.container =
         is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
-    local.is_restored = local.container == ContainerPhase::kNone;
+    local.may_be_replaced = local.is_restored = local.container == ContainerPhase::kNone;
   }
   std::vector<const ports::AdoptedContainer*> adopted;
   for (const ports::AdoptedContainer& found : containers) {
@@ -54,6 +54,8 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
       continue;
     known->second.container = ContainerPhase::kStarting;
     known->second.is_adopted = true;
+    if (std::holds_alternative<ports::ContainerStarted>(found.last))
+      known->second.may_be_replaced = false;
     adopted.push_back(&found);
   }
   // What the end of a guest means depends on whether its owner still runs.

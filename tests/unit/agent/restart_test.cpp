@@ -103,6 +103,32 @@ TEST_CASE("other tasks start again after a reboot, and do not serve until then")
   CHECK(status.restarts == Restarts());
 }
 
+TEST_CASE("without a leader, no task starts beside a container that may be its successor") {
+  // The disk has missed the writes of an update, and then the daemon has restarted.
+  Agent agent(node_with(offer(1 << 30)));
+  TaskStatus running;
+  running.state = TaskState::kRunning;
+  ports::ContainerExited terminated;
+  terminated.exit_code = 143;
+  agent.restore(Instant{0}, kWall, {{task(1), running}, {task(2), running}, {task(3), running}},
+                {{id_of(1), terminated},
+                 {id_of(3), ports::ContainerStarted{8}},
+                 {id_of(4), ports::ContainerStarted{9}}});
+  Instant now{0};
+  const auto restarted = [&] {
+    for (int i = 0; i < 2; ++i) agent.tick(now = now + minutes(1), kWall);
+    std::vector<TaskId> ids;
+    for (const MountImage& one : taken<MountImage>(agent)) ids.push_back(one.task);
+    return ids;
+  };
+  CHECK(restarted().empty());
+  // Nothing has replaced a task that this daemon has found running.
+  agent.container_event(kWall, id_of(3), terminated);
+  CHECK(restarted() == std::vector{id_of(3)});
+  agent.container_event(kWall, id_of(4), terminated);
+  CHECK(restarted() == std::vector{id_of(1), id_of(2)});
+}
+
 TEST_CASE("a task whose restart began without a leader does not serve until it runs") {
   Bench bench;
   bench.replace_agent(node_with(offer(1 << 30)));
