@@ -344,12 +344,15 @@ void Invariants::check_queues(const Board& board) {
          node::kMaxWaitingWriteBytes + node::kMaxWriteBytesInFlight + snapshot_bytes);
   within("writes under way", board.disk().waiting(), node::kMaxWritesInFlight + kPromisedWrites);
   within("members in gossip", node.gossip().members().size(), gossip::kMaxMembers);
-  // A follower cannot compact while its disk writes a snapshot, and the leader may compact
-  // meanwhile. Then only the limit of Raft::has_room_for() applies.
-  const size_t max_log_bytes =
-      holds_snapshot ? 2 * (node::kMaxLogBytes + node::kMaxEntryBytes) : node::kMaxLogBytes;
-  if (node.replica() != nullptr)
-    within("bytes of the log", node.replica()->raft().log().bytes(), max_log_bytes);
+  if (node.replica() == nullptr) return;
+  // A follower cannot compact while its disk writes a snapshot, nor entries that are not committed,
+  // and the leader may have compacted more. Then only the limit of Raft::has_room_for() applies.
+  const raft::Raft& raft = node.replica()->raft();
+  const bool awaits_commit =
+      raft.role() != raft::Role::kLeader && raft.commit_index() < raft.log().last_index();
+  within("bytes of the log", raft.log().bytes(),
+         holds_snapshot || awaits_commit ? 2 * (node::kMaxLogBytes + node::kMaxEntryBytes)
+                                         : node::kMaxLogBytes);
 }
 
 // The containers on a board never reserve more than the board offers, no matter what the tables
@@ -419,7 +422,7 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
       continue;
     if (!board->is_up() && now - board->changed_at() < max_liveness_lag(*leader, *board)) continue;
     // A board keeps its old session for that long if the leader has lost its power for a moment.
-    if (board->is_up() && reported == NodeState::kDisconnected &&
+    if (board->is_up() && reported != NodeState::kDown &&
         now - leader_since_ < max_liveness_lag(*board, *leader))
       continue;
     // The leader waits for boards after the site has started, and after its own link was gone.

@@ -124,12 +124,13 @@ void PlacementWorkload::check_kept_room() {
         std::ranges::count(services_, task->service_name, &ServiceSpec::name) == 0)
       continue;
     state::Ref<Task> last;
+    bool is_held = false;  // An older task than `last` may be slow to stop.
     for (const state::Ref<Task>& other : draft.tasks_of_service(task->service_id)) {
+      is_held = is_held || state::holds_reservation(*other);
       if (!other->node_id.empty() && (!last || creation_index(*other) > creation_index(*last)))
         last = other;
     }
-    if (!last || state::holds_reservation(*last) || reserved_mib(*last) < reserved_mib(*task))
-      continue;
+    if (!last || is_held || reserved_mib(*last) < reserved_mib(*task)) continue;
     const auto copy = state::copy_on(draft, task->service_name, last->node_id);
     if (copy && copy->state == CopyState::kBound)
       violation_ = slot_text(*task) + " has lost its room" + describe();
