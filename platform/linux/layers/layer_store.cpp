@@ -106,6 +106,15 @@ Status verify_files(Recipe& recipe, PackReader& packs, const os::Cancellation& c
 
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
+  // The garbage collection would delete such layers, and with them the images that users have loaded.
+  for (const std::string& name : list_names(store.dir_ + "/recipes").value_or({})) {
+    if (!is_digest(std::string(kAlgorithm) + name)) continue;
+    return Error{Errc::kUnsupported,
+                 "the images in " + store.dir_ +
+                     " are from a version of edgeswarm that was never released and is not "
+                     "supported; save the loaded ones with that version, stop the tasks of this "
+                     "node, and move the directory away"};
+  }
   for (const char* name :
        {"/layers", "/packs", "/mnt", "/recipes", "/temporary", "/blobs/sha256"}) {
     ES_CHECK(os::make_directories(store.dir_ + name, 0700));

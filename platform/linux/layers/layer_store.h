@@ -33,7 +33,7 @@ namespace es::layers {
 
 class LayerStore {
  public:
-  // Errors: kIo.
+  // Errors: kIo; kUnsupported, without a change, for the layers of a version before 0.1.0.
   static Result<LayerStore> open(std::string dir);
   // Does not touch the directory, which may be on a read-only disk.
   static LayerStore for_reading(std::string dir) { return LayerStore(std::move(dir)); }

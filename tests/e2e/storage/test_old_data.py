@@ -1,6 +1,7 @@
 """Data of versions that were never released is refused (tests/data/README.md)."""
 import os
 import pathlib
+import shutil
 import subprocess
 
 from lib.board import Board
@@ -25,11 +26,20 @@ def test_unsupported_data(lab):
     assert result.returncode != 0
     assert "never released and is not supported" in (result.stdout + result.stderr).splitlines()[-1]
     assert files() == before
+    # The advice for its images leads to the refusal of its store.
+    assert f"the images in {board.data_dir}/images are" in result.stdout + result.stderr
+    os.rename(f"{board.data_dir}/images", f"{board.data_dir}/old-images")
+    before = files()
+    result = lab.lan.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir", board.run_dir, check=False)
+    assert result.returncode != 0
+    assert "this data is from a version of edgeswarm that was never released" in (result.stdout + result.stderr).splitlines()[-1]
+    assert files() == before
 
 
 def test_unsupported_level(lab):
     """The store of this level has today's format, so only its tables show that it is too old."""
     board = board_with_data(lab, "nine", 10, "level-9")
+    shutil.rmtree(f"{board.data_dir}/images", ignore_errors=True)  # They would be refused first.
     result = lab.lan.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir", board.run_dir, check=False)
     assert result.returncode != 0
     assert "never released and is not supported" in (result.stdout + result.stderr).splitlines()[-1]
