@@ -28,7 +28,8 @@ def release(lab, preset, build):
         busybox = archive.extractfile(max(archive, key=lambda one: one.size)).read()
     files = [member(f"app/{number}", data=data) for number, data in enumerate(APP_FILES + [b"%d" % build])]
     layers = [gzip_layer(busybox), gzip_layer(tar_of(files))]
-    return lab.write(f"app-{preset}-{build}.tar", archive_of_layers(layers, f"app:{build}", architecture=PRESETS[preset][2]))
+    architecture = PRESETS[preset][2].partition("/")[0]
+    return lab.write(f"app-{preset}-{build}.tar", archive_of_layers(layers, f"app:{build}", architecture=architecture))
 
 
 @pytest.fixture(scope="module")
