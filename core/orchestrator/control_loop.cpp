@@ -22,6 +22,7 @@
 #include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/volume_supervisor.h"
 #include "core/orchestrator/work_queue.h"
+#include "core/placement/candidate.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -59,6 +60,7 @@ struct ControlLoop::Impl {
   void track(const state::Altered<Node>& node) { nodes.add(node.object().id); }
   void track(const state::Altered<Service>& service) {
     services.add(service.object().id);
+    if (placement::may_change_kept_room(service)) has_freed_room = true;
     if (mounts_named_volume(*service.object().spec.task)) volumes.mark_dirty();
   }
   void track(const state::Altered<VolumeCopy>& copy) {

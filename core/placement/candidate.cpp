@@ -209,6 +209,15 @@ Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& n
   return candidate;
 }
 
+bool may_change_kept_room(const state::Altered<Service>& service) {
+  if (!service.before || !state::may_be_bound(*service.before)) return false;
+  const auto inputs_of = [](const Service& one) {
+    return std::tuple(one.spec_version, is_update_in_progress(one), is_rolling_out(one),
+                      one.stopped_by, slot_count_of(one.spec.mode));
+  };
+  return !service.after || inputs_of(*service.before) != inputs_of(*service.after);
+}
+
 Resources Candidate::free_for(const Task& task) const {
   Resources left = free;
   for (const Standby& kept : standby) {

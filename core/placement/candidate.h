@@ -71,6 +71,9 @@ struct Candidate {
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
                             const Task& task);
 
+// Returns true if the room that nodes keep for the service's slots may be another after this change.
+bool may_change_kept_room(const state::Altered<Service>& service);
+
 // All nodes that run tasks, in the order in which they joined. If everything else is equal, the
 // scheduler chooses the oldest member.
 class Candidates {

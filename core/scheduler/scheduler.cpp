@@ -37,14 +37,8 @@ void Scheduler::track(const state::Altered<Service>& service) {
   if (service.before && service.after &&
       service.before->spec.endpoint != service.after->spec.endpoint)
     needs_resync_ = true;
+  if (placement::may_change_kept_room(service)) needs_resync_ = true;
   if (!service.after) return;
-  // The room that a tied slot keeps depends on these.
-  const auto progress_of = [](const Service& one) {
-    return std::tuple(is_update_in_progress(one), is_rolling_out(one), one.stopped_by);
-  };
-  if (service.before && state::may_be_bound(*service.after) &&
-      progress_of(*service.before) != progress_of(*service.after))
-    needs_resync_ = true;
   const TaskSpec& spec = *service.after->spec.task;
   if ((names_devices(spec) || has_bind_sources(spec)) &&
       !(service.before && service.before->spec.task == service.after->spec.task))
