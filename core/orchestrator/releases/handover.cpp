@@ -16,17 +16,26 @@ bool is_over(const Round& round, const Task& task) {
          is_stopped_as_unhealthy(task, task.status);
 }
 
-// The scheduler's error may be from before a node became ready, so the filters are asked again.
-// While other tasks move for the successor, one of them may still need its room back.
+// The scheduler's error may be from before a node became ready, so the filters are asked again, with the
+// room that the node keeps for other slots. While other tasks move for the successor, one of them may
+// still need its room back.
 bool needs_room_of(const Round& round, const Task& successor, const Task& old) {
+  using enum placement::Filter;
   const state::Draft& draft = round.draft;
-  return state::needs_node(successor) && !successor.status.err.empty() &&
-         successor.status.reason != TaskReason::kAwaitsMoves &&
-         round.liveness.of(old.node_id) == NodeState::kReady &&
-         placement::fits_in_place_of(draft, successor, old) &&
-         placement::first_failure(
-             placement::request_for(draft, successor),
-             placement::candidate_without(draft, draft.node(old.node_id), successor));
+  if (!state::needs_node(successor) || successor.status.err.empty() ||
+      successor.status.reason == TaskReason::kAwaitsMoves ||
+      round.liveness.of(old.node_id) != NodeState::kReady ||
+      !placement::fits_in_place_of(draft, successor, old))
+    return false;
+  const placement::Candidates candidates(draft, round.liveness);
+  const auto index = candidates.index_of(old.node_id);
+  if (!index) return false;
+  placement::Candidate node = candidates.all()[*index];
+  node.has_inventory = true;
+  const placement::Request request = placement::request_for(draft, successor);
+  if (!placement::first_failure(request, node, {kDataPath})) return false;
+  node.drafted.remove(old);
+  return !placement::first_failure(request, node, {kFreeDevices, kDataPath});
 }
 
 void finish_handover(Round& round, const Service& service, const Task& old, const Task& successor) {
