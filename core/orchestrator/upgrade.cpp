@@ -38,7 +38,8 @@ NodeId choose_source(const state::Draft& draft, const state::Liveness& liveness,
 }
 
 // Null if the roll-out has reached all nodes that are not down. A node that is still on trial
-// for an earlier order comes first, so that no other one restarts meanwhile.
+// for an earlier order comes first, so that no other one restarts meanwhile. A leader that shuts down
+// is not skipped, or a roll-out could complete although no node has tried the program.
 state::Ref<Node> next_node(const state::Draft& draft, const state::Liveness& liveness,
                            const UpgradeOrder& order, NodeId leader) {
   const auto rank = [leader](const Node& node) {
@@ -47,7 +48,8 @@ state::Ref<Node> next_node(const state::Draft& draft, const state::Liveness& liv
   };
   state::Ref<Node> next;
   for (const auto& node : draft.nodes()) {
-    if (is_upgraded(*node, order) || liveness.of(node->id) == NodeState::kDown) continue;
+    const bool is_down = liveness.of(node->id) == NodeState::kDown && node->id != leader;
+    if (is_upgraded(*node, order) || is_down) continue;
     if (!next || rank(*node) < rank(*next)) next = node;
   }
   return next;
