@@ -92,13 +92,20 @@ Resources needed_room(const Service& service) {
   return max_of(now, service.previous_spec->task->resources.reservations);
 }
 
+// Room that a task has had on a node.
+struct FormerRoom {
+  Resources resources;
+  uint64_t left_at = 0;  // The log index at which the task has last changed; 0 without a task.
+};
+
 // A slot whose data is on a node, and that needs more room there than its tasks hold.
 struct VacantSlot {
   size_t node_index = 0;
-  Standby room;
-  Resources last_room;         // The part of `room` that its last task had.
-  bool has_just_left = false;  // The draft has ended one of them, so the tables still count that.
-  uint64_t left_at = 0;        // The log index at which its last task has changed; 0 without one.
+  Standby room;        // Its resources are those parts of the next two that nobody has taken.
+  FormerRoom last;     // What its last task had.
+  FormerRoom earlier;  // What an earlier task had beyond that, as for a rollback.
+  Resources released;  // What the draft has released of its tasks, and the tables still count.
+  bool is_displaced = false;
 };
 
 // An update may shut down the slot's newest task long before it creates the next, for example when a
@@ -129,19 +136,29 @@ std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref
       state::add(held, task->spec->resources.reservations);
       will_return = true;
     } else if (const state::Ref<Task> committed = draft.base().task(task->id)) {
-      vacant.has_just_left = vacant.has_just_left || state::holds_reservation(*committed);
+      if (state::holds_reservation(*committed))
+        state::add(vacant.released, task->spec->resources.reservations);
     }
     if (!last || creation_index(*task) > creation_index(*last)) last = task;
   }
   if (!will_return && !awaits_next_version(*service, tasks)) return std::nullopt;
-  vacant.room.resources = needed_room(*service);
+  const Resources needed = needed_room(*service);
   if (is_stopped) vacant.room.stopped = service;
-  if (!last) return vacant;
-  vacant.last_room =
-      rest_of(min_of(vacant.room.resources, last->spec->resources.reservations), held);
-  vacant.room.resources = rest_of(min_of(vacant.room.resources, largest), held);
-  if (vacant.room.resources == Resources()) return std::nullopt;
-  vacant.left_at = last->meta.version.index;
+  if (!last) {
+    vacant.last.resources = needed;
+    return vacant;
+  }
+  const Resources whole = rest_of(min_of(needed, largest), held);
+  if (whole == Resources()) return std::nullopt;
+  const Resources& last_had = last->spec->resources.reservations;
+  vacant.last = {rest_of(min_of(needed, last_had), held), last->meta.version.index};
+  vacant.earlier.resources = rest_of(whole, vacant.last.resources);
+  for (const state::Ref<Task>& task : tasks) {
+    if (task->node_id == node &&
+        rest_of(task->spec->resources.reservations, last_had) != Resources())
+      vacant.earlier.left_at = std::max(vacant.earlier.left_at, task->meta.version.index);
+  }
+  vacant.earlier.left_at = std::min(vacant.earlier.left_at, vacant.last.left_at);
   return vacant;
 }
 
@@ -189,13 +206,40 @@ std::vector<VacantSlot> vacant_slots(const state::Draft& draft, const std::vecto
           std::ranges::equal_range(tasks, slot, {}, [](const auto& task) { return task->slot; });
       auto vacant = vacancy_of(draft, service, {own.begin(), own.end()}, all[index].node->id);
       if (!vacant) continue;
-      if (is_pruned(draft, *service, ReleasePhase::kRollingBack)) vacant->left_at = 0;
+      if (is_pruned(draft, *service, ReleasePhase::kRollingBack))
+        vacant->last.left_at = vacant->earlier.left_at = 0;
       vacant->node_index = index;
       vacant->room.slot = {service->spec.name, slot};
       found.push_back(std::move(*vacant));
     }
   }
   return found;
+}
+
+// A slot keeps room only if nobody has taken it, as may happen while a stack is stopped. Otherwise, it
+// would keep its neighbours from restarting in their own room. So the room goes to whoever had it last.
+void share_out_free_room(const state::Draft& draft, const std::vector<Candidate>& all,
+                         std::vector<VacantSlot>& slots) {
+  std::vector<std::pair<VacantSlot*, const FormerRoom*>> claims;
+  for (VacantSlot& one : slots)
+    claims.insert(claims.end(), {{&one, &one.last}, {&one, &one.earlier}});
+  std::ranges::stable_sort(claims, std::greater(),
+                           [](const auto& claim) { return claim.second->left_at; });
+  std::map<size_t, Resources> kept;  // by the index of the node
+  for (const auto& [vacant, former] : claims) {
+    if (vacant->is_displaced || former->resources == Resources()) continue;
+    const Candidate& node = all[vacant->node_index];
+    // What a step has borrowed is not lost.
+    Resources free = node.free;
+    state::add(free, borrowed_from(*draft.service_by_name(vacant->room.slot.service),
+                                   draft.base().tasks_of_node(node.node->id)));
+    const Resources wanted = rest_of(former->resources, vacant->released);
+    vacant->is_displaced = !state::fits(free, kept[vacant->node_index], wanted);
+    if (vacant->is_displaced) continue;
+    state::add(kept[vacant->node_index], wanted);
+    state::add(vacant->room.resources, former->resources);
+    vacant->released = rest_of(vacant->released, former->resources);
+  }
 }
 
 }  // namespace
@@ -270,29 +314,21 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
   keep_room_of_tied_slots(draft);
 }
 
-// A slot keeps its room only if nobody has taken it, as may happen while a stack is stopped. Otherwise,
-// it would keep its neighbours from restarting in their own room.
 void Candidates::keep_room_of_tied_slots(const state::Draft& draft) {
   std::vector<VacantSlot> slots = vacant_slots(draft, all_);
-  std::ranges::stable_sort(slots, std::greater(), &VacantSlot::left_at);
-  std::map<size_t, Resources> kept, lent;  // by the index of the node
+  std::erase_if(slots, [&](const VacantSlot& one) {
+    return std::ranges::count(all_[one.node_index].standby, one.room.slot, &Standby::slot) > 0;
+  });
+  std::ranges::stable_sort(slots, std::greater(), [](const auto& one) { return one.last.left_at; });
+  share_out_free_room(draft, all_, slots);
+  std::map<size_t, Resources> lent;  // by the index of the node
   for (VacantSlot& vacant : slots) {
+    if (vacant.room.resources == Resources()) continue;
     Candidate& node = all_[vacant.node_index];
-    if (std::ranges::count(node.standby, vacant.room.slot, &Standby::slot) > 0) continue;
-    // What a step holds is not lost, and need not be kept a second time.
+    // What a step holds need not be kept a second time.
     const Service& service = *draft.service_by_name(vacant.room.slot.service);
-    Resources free = node.free;
-    state::add(free, borrowed_from(service, draft.base().tasks_of_node(node.node->id)));
     const Resources borrowed = rest_of(borrowed_from(service, draft.tasks_of_node(node.node->id)),
                                        lent[vacant.node_index]);
-    if (!vacant.has_just_left) {
-      // An earlier task may have had more than the last one, and others may have taken that part.
-      if (vacant.last_room != Resources() &&
-          !state::fits(free, kept[vacant.node_index], vacant.room.resources))
-        vacant.room.resources = vacant.last_room;
-      if (!state::fits(free, kept[vacant.node_index], vacant.room.resources)) continue;
-      state::add(kept[vacant.node_index], vacant.room.resources);
-    }
     state::add(lent[vacant.node_index], min_of(borrowed, vacant.room.resources));
     vacant.room.resources = rest_of(vacant.room.resources, borrowed);
     node.standby.push_back(std::move(vacant.room));
