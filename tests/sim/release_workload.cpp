@@ -330,12 +330,14 @@ std::string ReleaseWorkload::finish(int count) {
     bool is_calm =
         last->phase == ReleasePhase::kSucceeded && !before.cluster()->reboot.is_running();
     for (const state::Ref<Service>& service : drawn_services(before)) {
-      // A task that has failed over returns to its board at some time.
-      const auto is_away = [](const auto& task) {
-        return !task->home_node.empty() && !is_terminal(task->status.state);
+      // A task that has failed over returns to its board at some time, and a step whose board was
+      // away when the last release ended still runs for that release.
+      const auto will_start = [&](const auto& task) {
+        return (!task->home_node.empty() || DrawnStack::is_step(service->spec)) &&
+               !is_terminal(task->status.state);
       };
       if (is_broken(service->spec.name) ||
-          std::ranges::any_of(before.tasks_of_service(service->id), is_away))
+          std::ranges::any_of(before.tasks_of_service(service->id), will_start))
         is_calm = false;
     }
     const orchestrator::Command command = draw_command();
