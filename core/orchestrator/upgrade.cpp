@@ -55,6 +55,16 @@ state::Ref<Node> next_node(const state::Draft& draft, const state::Liveness& liv
   return next;
 }
 
+// A manager that is down keeps its turn while the next node has to wait anyway. It may have begun a
+// trial whose report has not arrived, and would count for the quorum as soon as it seems ready.
+bool loses_turn(const state::Draft& draft, const state::Liveness& liveness, const Node& node,
+                const UpgradeOrder& order, NodeId leader) {
+  if (node.description.upgrade.order == order.id || liveness.of(node.id) != NodeState::kDown)
+    return false;
+  const state::Ref<Node> next = next_node(draft, liveness, order, leader);
+  return !node.manager || !next || may_restart(draft, liveness, *next);
+}
+
 Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Liveness& liveness,
                  NodeId leader) {
   const UpgradeOrder& order = upgrade.order;
@@ -66,8 +76,7 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
   };
   state::Ref<Node> node = draft.node(upgrade.node);
   if (node && is_upgraded(*node, order)) upgrade.earlier.reset();
-  if (!node || is_upgraded(*node, order) ||
-      (node->description.upgrade.order != order.id && liveness.of(node->id) == NodeState::kDown))
+  if (!node || is_upgraded(*node, order) || loses_turn(draft, liveness, *node, order, leader))
     node = next_node(draft, liveness, order, leader);
   // After a restore from a backup, for example, the bundle of a completed roll-out is gone.
   if (upgrade.state == UpgradeState::kCompleted && !has_sender(draft, order)) node = nullptr;

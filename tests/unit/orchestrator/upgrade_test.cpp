@@ -130,6 +130,24 @@ TEST_CASE("an upgrade waits while a restart would cost the quorum") {
   CHECK(rig.run() == "BCAx");
 }
 
+// Over a slow link, the report of its trial can come later than the news that it is back.
+TEST_CASE("a manager that goes down with the order keeps its turn while no other may restart") {
+  UpgradeRig rig("ABC");
+  REQUIRE(rig.start() == "");
+  rig.report('B', UpgradeState::kCompleted);
+  CHECK(rig.advance() == "CA");
+  rig.liveness.set(rig.id('C'), NodeState::kDown);
+  CHECK(rig.advance() == "C");
+  rig.liveness.set(rig.id('C'), NodeState::kReady);
+  CHECK(rig.run() == "CA");
+
+  UpgradeRig large("ABCDE");
+  REQUIRE(large.start() == "");
+  CHECK(large.advance() == "BA");
+  large.liveness.set(large.id('B'), NodeState::kDown);
+  CHECK(large.advance() == "CA");
+}
+
 TEST_CASE("an upgrade does not count on a manager that is being demoted") {
   UpgradeRig rig("ABCDE");
   rig.liveness.set(rig.id('E'), NodeState::kDown);

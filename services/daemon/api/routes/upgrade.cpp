@@ -22,8 +22,7 @@ UpgradeStep upgrade_step(const Backends& call, const Upgrade& upgrade, const Nod
   if (report.order == upgrade.order.id && report.state == UpgradeState::kFailed) return kFailed;
   if (report.is_rebooting) return kReboot;
   if (report.state == UpgradeState::kRunning) return is_down ? kLost : kTrial;
-  if (is_down) return kDown;
-  if (node.id != upgrade.node) return kQueued;
+  if (node.id != upgrade.node) return is_down ? kDown : kQueued;
   return upgrade.source.empty() ? kWaiting : kTransfer;
 }
 
