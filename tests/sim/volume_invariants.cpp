@@ -28,14 +28,19 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   for (const state::Event& event : events) {
     const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event);
     if (copy != nullptr && !copy->after && copy->before->is_host_path()) {  // abandoned
-      abandoned_paths_.emplace(owners_[copy->before->node_id], copy->before->name);
+      uint64_t& index = abandoned_paths_[{owners_[copy->before->node_id], copy->before->name}];
+      index = std::max(index, copy->before->meta.version.index);
       std::erase_if(uses_, [&](const auto& use) {
         return use.first.second == copy->before->name &&
                use.second.board == owners_[copy->before->node_id];
       });
     }
-    if (copy != nullptr && copy->after)
-      abandoned_paths_.erase({owners_[copy->after->node_id], copy->after->name});
+    if (copy != nullptr && copy->after) {
+      // A manager that boots applies old changes again, which do not bind the directory anew.
+      const auto old = abandoned_paths_.find({owners_[copy->after->node_id], copy->after->name});
+      if (old != abandoned_paths_.end() && copy->after->meta.version.index > old->second)
+        abandoned_paths_.erase(old);
+    }
     if (copy != nullptr && tables != nullptr && board.node()->leads() && copy->before &&
         copy->after && copy->before->state == CopyState::kBound &&
         copy->after->state == CopyState::kAbandoned) {

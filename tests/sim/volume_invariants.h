@@ -45,7 +45,8 @@ class VolumeInvariants {
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
   std::set<WallTime> abandoned_;
   // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
-  std::set<std::pair<const Board*, std::string>> abandoned_paths_;
+  // The value is the log index of the last change before that.
+  std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;
   std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
   std::set<std::string> start_first_;                 // names of services
 };
