@@ -137,7 +137,11 @@ bool is_upgraded(const Node& node, const UpgradeOrder& order) {
 bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node) {
   if (liveness.of(node.id) != NodeState::kReady) return false;
   if (!node.manager) return true;
-  const auto managers = draft.managers();
+  auto managers = draft.managers();
+  // What an interrupted join has left behind has never caught up with the log, and so has no vote.
+  std::erase_if(managers, [&](const state::Ref<Node>& one) {
+    return one->is_joining && liveness.of(one->id) == NodeState::kDown;
+  });
   size_t others = 0;
   // A manager that is being demoted may leave the Raft group during the restart.
   for (const auto& one : managers)

@@ -148,6 +148,15 @@ TEST_CASE("a manager that goes down with the order keeps its turn while no other
   CHECK(large.advance() == "CA");
 }
 
+TEST_CASE("a manager whose join was interrupted does not hold up an upgrade") {
+  UpgradeRig rig("ABCD");
+  rig.liveness.set(rig.id('D'), NodeState::kDown);
+  CHECK(rig.start().find("quorum") != std::string::npos);
+  rig.edit('D', [](Node& node) { node.is_joining = true; });
+  REQUIRE(rig.start() == "");
+  CHECK(rig.run() == "BCA");
+}
+
 TEST_CASE("an upgrade does not count on a manager that is being demoted") {
   UpgradeRig rig("ABCDE");
   rig.liveness.set(rig.id('E'), NodeState::kDown);
