@@ -418,8 +418,14 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
     if (is_dirty_now(round, service, *task)) continue;
     if (!taken_over || task->desired_state > taken_over->desired_state) taken_over = task;
   }
+  const bool has_room = std::ranges::any_of(slot.tasks, [&](const Ref<Task>& task) {
+    return (state::holds_reservation(*task) && !is_node_lost(round, task->node_id)) ||
+           successors_.contains({service.id, task->id});
+  });
   if (taken_over) {
     worker.updated = taken_over->id;
+    if (has_room && state::needs_node(*taken_over))
+      successors_.insert({service.id, taken_over->id});
     if (start_first) {
       round.set_desired(*taken_over, working_state(service));
     } else {
@@ -434,11 +440,8 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
   for (const Ref<Task>& task : slot.tasks) {
     if (task->status.state == TaskState::kRunning) worker.old_node = task->node_id;
     updated.home_node = inherited_home(*task);
-    const bool has_reservation =
-        state::holds_reservation(*task) && !is_node_lost(round, task->node_id);
-    if (has_reservation || successors_.contains({service.id, task->id}))
-      successors_.insert({service.id, updated.id});
   }
+  if (has_room) successors_.insert({service.id, updated.id});
   progress.monitored[slot.key] = {updated.id, {}};
   if (!start_first) stop_predecessors(round, service, slot, updated);
   round.draft.put(std::move(updated));
