@@ -22,7 +22,8 @@ UPDATE_S = 240  # before the scale: an emulated board receives, verifies, writes
 
 @pytest.fixture(scope="module")
 def lab(lab):
-    lab.builds = Builds(lab, trial="20s")
+    # With this period, a new system waits 3 minutes for its network. It needs more than one if the emulated device is plugged in again.
+    lab.builds = Builds(lab, trial="1m")
     lab.files = pathlib.Path(lab.directory)
     manager = lab.form(("m1", "m2"), (), lab.builds.daemon_flags, with_image=False)
     lab.load_everywhere(lab.image(arch=f"amd64=/bin/busybox,arm64={busybox_of('aarch64')}"))
@@ -98,7 +99,8 @@ def fail_attempts(pi, count):
 def outcome(lab):
     """Switches the Pi on, and returns the error of the roll-out and the Pi's kernel, when it works as before."""
     pi = lab["pi"].power_on()
-    wait_for("the end of the roll-out", lambda: upgrade_state(lab["m1"])["State"] != "running", 60, interval=2)
+    # Any manager with the bundle may send it to the next one, so it may cross the emulated link again.
+    wait_for("the end of the roll-out", lambda: upgrade_state(lab["m1"])["State"] != "running", UPDATE_S, interval=2)
     release = wait_serving(lab)
     card = pi.card_description()
     assert pi.card.state()[1:] == (int(card["slot"]), 0, 0)
