@@ -83,6 +83,8 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     adopt_earlier_run(wall, local);
     controller_.adopt_running_status(wall, local);
     controller_.reconcile(wall, local);
+    // A leader drops the report about a task that it has yet to assign, as after a restore.
+    if (task.status.state == TaskState::kAssigned && !local.is_restored) local.mark_unreported();
     if (task.may_resume()) local.mark_unreported();
     // If there are no managers after a boot, the saved desired state decides.
     if (local.task.desired_state != before || was_followed != task.is_followed)

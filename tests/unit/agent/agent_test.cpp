@@ -242,6 +242,28 @@ TEST_CASE("a quick start is one report, and a report is repeated until it is ack
   CHECK_FALSE(bench.agent.take_report(Instant{4}, nothing_unsaved));
 }
 
+// After a restore, the leader drops the report about a task that has no node in the backup.
+TEST_CASE("a task is reported again if the leader assigns it after the report") {
+  for (const bool has_ended : {false, true}) {
+    CAPTURE(has_ended);
+    Bench bench;
+    REQUIRE(bench.assign({task(1)}));
+    bench.run(1);
+    if (has_ended) bench.exit(1, 0);
+    bench.agent.session_closed();
+    bench.open(9);
+    const auto dropped = bench.agent.take_report(Instant{1}, nothing_unsaved);
+    REQUIRE(dropped);
+    REQUIRE(bench.assign({task(1)}));
+    bench.agent.acknowledged({9, dropped->sequence});
+    const auto again = bench.agent.take_report(Instant{2}, nothing_unsaved);
+    REQUIRE(again);
+    REQUIRE(again->observations.size() == 1);
+    CHECK(again->observations[0].status.state ==
+          (has_ended ? TaskState::kComplete : TaskState::kRunning));
+  }
+}
+
 TEST_CASE("a terminal state is reported only once it is saved; other reports do not wait") {
   Bench bench;
   REQUIRE(bench.assign({task(1), task(2)}));
