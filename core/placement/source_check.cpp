@@ -46,20 +46,22 @@ bool SourceCheck::awaits_report() const {
 }
 
 // A source that only lacks its disk counts half: it belongs on that node, and would be created on
-// the card of another.
+// the card of another. A written source that the node has not reported counts a quarter: it ties the
+// task only with the report, and the node may be lost before that.
 void SourceCheck::prefer(std::vector<size_t>& passing) const {
   if (passing.size() < 2) return;
   for (const auto& sources : {bind_sources(*task_.spec), sources_of_group(draft_, task_)}) {
     if (sources.empty()) continue;
     const auto missing_on = [&](size_t i) {
-      int halves = 0;
+      int quarters = 0;
       for (const BindSource& source : sources) {
         const HostPath* const found =
             find_path(liveness_.paths_of(candidates_.all()[i].node->id), source.path);
         if (found != nullptr && found->kind == HostPathKind::kMissing)
-          halves += found->lacks_disk ? 1 : 2;
+          quarters += found->lacks_disk ? 2 : 4;
+        if (found == nullptr && source.is_written) ++quarters;
       }
-      return halves;
+      return quarters;
     };
     const auto fewest = missing_on(*std::ranges::min_element(passing, {}, missing_on));
     std::erase_if(passing, [&](size_t i) { return missing_on(i) > fewest; });
