@@ -98,7 +98,7 @@ Board* Cluster::find(const std::string& name) {
 void Cluster::check_invariants() {
   for (const size_t index : std::exchange(world_->touched, {})) {
     boards_[index]->mark_checked();
-    invariants_.check(*boards_[index]);
+    invariants_.check(*boards_[index], world_->schedule.now());
   }
 }
 

@@ -16,7 +16,7 @@ static bool is_stray_guest(const std::map<TaskId, agent::LocalTask>& tasks,
          owner->second.task.service_name != network_owner_of(*local.task.spec);
 }
 
-std::string DependencyInvariants::check(Board& board) {
+std::string DependencyInvariants::check(Board& board, Instant now) {
   if (!board.is_up()) return {};
   const auto& tasks = board.node()->agent().tasks();
   std::vector<const Task*> new_starts;
@@ -24,10 +24,12 @@ std::string DependencyInvariants::check(Board& board) {
     if (is_stray_guest(tasks, local))
       return board.name() + " runs " + local.task.service_name +
              " without the owner of its network";
+    if (local.dependency_deadline != kNever) deadlines_[id] = local.dependency_deadline;
     const bool has_process = agent::owns_process(local.container);
     if (!has_process && local.status.state != TaskState::kComplete) continue;
     if (!started_tasks_.insert(id).second) continue;
-    started_services_.insert(local.task.service_name);
+    const bool has_started_before = !started_services_.insert(local.task.service_name).second;
+    if (has_started_before && deadlines_.contains(id) && now >= deadlines_[id]) continue;
     if (has_process && !local.is_adopted) new_starts.push_back(&local.task);
   }
   for (const Task* task : new_starts) {

@@ -65,14 +65,14 @@ void Invariants::begin_restored_cluster(WallTime restored_at) {
   *this = std::move(fresh);
 }
 
-void Invariants::check(Board& board) {
+void Invariants::check(Board& board, Instant now) {
   const std::vector<state::Event> events = board.take_events();
   if (!board.violation().empty()) report_violation(board.violation());
   if (!board.disk().violation().empty())
     report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
-  if (std::string what = dependencies_.check(board); !what.empty())
+  if (std::string what = dependencies_.check(board, now); !what.empty())
     report_violation(std::move(what));
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
   // A lost board that returns starts its old tasks until it hears of the restore (decision 0056).

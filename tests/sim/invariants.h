@@ -32,7 +32,7 @@ bool is_taking_over(const state::Tables& tables, const Task& task);
 class Invariants {
  public:
   // Call it after each step of `board`.
-  void check(Board& board);
+  void check(Board& board, Instant now);
   // Compares the leader's node statuses with the boards' true state. Call it now and then.
   void check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world);
   // Each part of the LAN has one holder, 5 s after the last change. Call it now and then.
