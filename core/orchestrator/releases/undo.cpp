@@ -162,7 +162,7 @@ class ReleaseUndo {
     service.rollout = Rollout{.undo = UndoAction::kRollBack};
     service.rollout->enter(release_.number, RolloutStage::kRolledBack);
     service.stopped_by = StoppedBy::kRelease;
-    service.is_skipped = has_run_to_completion(pruned.spec);
+    service.is_skipped = has_run_to_completion(pruned.spec) || was_step(pruned.spec);
     draft_.put(std::move(service));
     return {};
   }
@@ -241,6 +241,16 @@ class ReleaseUndo {
   bool has_run_to_completion(const ServiceSpec& spec) const {
     return good_ && has_version(*good_, spec) &&
            std::ranges::count(good_->completed, spec.name) > 0;
+  }
+
+  // The last good release does not have a step that a failed one has kept.
+  bool was_step(const ServiceSpec& spec) const {
+    for (const ReleaseRef& release : releases_of(draft_, release_.stack)) {
+      for (size_t i = 0; i < release->plans.size(); ++i) {
+        if (release->plans[i].is_step && is_same_version(release->services[i], spec)) return true;
+      }
+    }
+    return false;
   }
 
   Draft& draft_;
