@@ -206,7 +206,13 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
     if (is_kept && is_safe && release.kept.size() == 1 && !may_pause)
       return "service " + spec.name + " is kept without a reason";
   }
+  const auto history = orchestrator::releases_of(state::Draft(now), kDrawnStackName);
   for (const state::Ref<Service>& old : drawn_services(before)) {
+    // A service of no release in the history may be removed if another service has its data.
+    const bool is_named = std::ranges::any_of(history, [&](const auto& one) {
+      return std::ranges::count(one->services, old->spec.name, &ServiceSpec::name) > 0;
+    });
+    if (!is_named && !old->spec.task->container.mounts.empty()) continue;
     if (!now.service(old->id) && release.kept.empty())
       return "the pruned service " + old->spec.name + " has not returned";
   }
