@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_view.h"
+#include "core/placement/data_group.h"
 
 namespace es::sim {
 
@@ -212,7 +213,10 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
     const bool is_named = std::ranges::any_of(history, [&](const auto& one) {
       return std::ranges::count(one->services, old->spec.name, &ServiceSpec::name) > 0;
     });
-    if (!is_named && !old->spec.task->container.mounts.empty()) continue;
+    const auto has_its_data = [&](const auto& other) {
+      return placement::shares_data(*old->spec.task, *other->spec.task);
+    };
+    if (!is_named && std::ranges::any_of(drawn_services(now), has_its_data)) continue;
     if (!now.service(old->id) && release.kept.empty())
       return "the pruned service " + old->spec.name + " has not returned";
   }
