@@ -205,6 +205,11 @@ struct VolumeCopy {
     return nullptr;
   }
   bool has_claim(const VolumeClaim& claim) const { return std::ranges::count(claims, claim) > 0; }
+  // Returns true if a task of this copy could also be given `other`, a copy of the same name.
+  bool competes_with(const VolumeCopy& other) const {
+    return claims.empty() ||
+           std::ranges::any_of(claims, [&](const auto& claim) { return other.has_claim(claim); });
+  }
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &VolumeCopy::id), field(2, "Meta", &VolumeCopy::meta),

@@ -41,6 +41,13 @@ bool has_bound_copy(const Draft& draft, const std::string& name) {
   });
 }
 
+// A copy can be disputed with those of several replicas, and the user decides for each of them.
+bool has_rival(const VolumeCopy& copy, const std::vector<Ref<VolumeCopy>>& copies) {
+  return std::ranges::any_of(copies, [&](const Ref<VolumeCopy>& other) {
+    return other->id != copy.id && other->state == CopyState::kBound && other->competes_with(copy);
+  });
+}
+
 bool is_written_file(const Draft& draft, const Volume& volume) {
   return binds_when_written(volume) &&
          std::ranges::any_of(draft.copies_named(volume.name), [](const Ref<VolumeCopy>& copy) {
@@ -128,7 +135,8 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
     }
     if (copy.state == CopyState::kAbandoned || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;
-    if (task.status.state == TaskState::kAssigned) copy.is_disputed = false;  // its rival is gone
+    if (task.status.state == TaskState::kAssigned && !has_rival(copy, copies))
+      copy.is_disputed = false;
     copy.hostname = node->description.hostname;
     if (!copy.mirror) {
       for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {

@@ -34,11 +34,7 @@ Result<state::Ref<VolumeCopy>> lost_copy(const state::Draft& draft, const std::s
     return conflict("the cluster no longer expects it there");
   if (!is_lost(draft, *copy)) return conflict("that board still has it");
   for (const state::Ref<VolumeCopy>& other : draft.copies_named(name)) {
-    const bool is_rival =
-        copy->claims.empty() || std::ranges::any_of(copy->claims, [&](const VolumeClaim& claim) {
-          return other->has_claim(claim);
-        });
-    if (other->is_disputed && is_rival)
+    if (other->is_disputed && copy->competes_with(*other))
       return conflict(state::hostname_of(draft, *other) + " has a copy that may be newer");
   }
   for (const VolumeMirror& mirror : copy->mirrors) {
