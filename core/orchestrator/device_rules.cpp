@@ -6,9 +6,9 @@
 
 #include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
-#include "core/orchestrator/dirty.h"
 #include "core/placement/filter.h"
 #include "core/state/device_bindings.h"
+#include "core/state/dirty.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -53,7 +53,7 @@ void reconcile_devices(Round& round, RestartSupervisor& restarts, ServiceId id) 
         restarts.restart(round, *service, *task);
     } else if (service->spec.mode.replicated && state::holds_reservation(*task) &&
                task->desired_state <= TaskState::kRunning && !is_on_invalid_node(round, *task) &&
-               !is_dirty(*service, *task, round.draft.node(task->node_id).get())) {
+               !state::is_dirty(*service, *task, round.draft.node(task->node_id).get())) {
       state::Ref<Task>& newest = staying[task->slot];
       if (!newest || is_older(*newest, *task)) newest = task;
     }

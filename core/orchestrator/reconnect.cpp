@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/model/restart_policy.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/placement/filter.h"
+#include "core/state/dirty.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -49,7 +49,7 @@ bool should_resume(const Round& round, const Service& service, const Slot& slot,
   // A paused update leaves the old tasks running, because the new ones may not work.
   const bool is_only_one_that_works =
       is_update_paused(service) && serves(task) && !has_replacement(round, slot, serves);
-  if (is_dirty(service, task, node.get()) && !is_only_one_that_works) return false;
+  if (state::is_dirty(service, task, node.get()) && !is_only_one_that_works) return false;
   if (is_stopped_as_unhealthy(task, task.status) && !is_terminal(task.status.state)) return false;
   if (!may_stay(round, service, slot, task, node)) return false;
   const auto has_completed = [&](const Ref<Task>& other) {

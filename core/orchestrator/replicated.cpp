@@ -4,8 +4,8 @@
 #include <set>
 
 #include "core/model/container_name.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 #include "core/state/volume_bindings.h"
 
@@ -43,7 +43,7 @@ void finish_moves(Round& round, const Service& service) {
     const Ref<Task> old = moving_from(round, *task);
     if (!old || has_ended(round, *old)) continue;
     if (is_on_invalid_node(round, *task) ||
-        is_dirty(service, *task, round.draft.node(task->node_id).get())) {
+        state::is_dirty(service, *task, round.draft.node(task->node_id).get())) {
       round.set_desired(*task, TaskState::kRemove);
     } else if (is_serving(task->status) || (task->desired_state == TaskState::kReady &&
                                             task->status.state == TaskState::kReady)) {
@@ -134,7 +134,7 @@ bool awaits_first_handover(const Round& round, const Service& service,
          std::ranges::all_of(slots, [&](const Slot& slot) {
            const Task& oldest = *slot.tasks.front();
            return is_serving(oldest.status) &&
-                  is_dirty(service, oldest, round.draft.node(oldest.node_id).get());
+                  state::is_dirty(service, oldest, round.draft.node(oldest.node_id).get());
          });
 }
 

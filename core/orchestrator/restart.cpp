@@ -5,9 +5,9 @@
 
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/releases/handover.h"
+#include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 
 namespace es::orchestrator {
@@ -113,7 +113,7 @@ void finish_prefetches(Round& round, const Service& service) {
   for (const state::Prefetch& one : state::prefetches_of(round.draft, service)) {
     const Task& successor = *one.successor;
     const bool has_ended = is_terminal(successor.status.state);
-    if (is_dirty(service, successor, round.draft.node(successor.node_id).get()) ||
+    if (state::is_dirty(service, successor, round.draft.node(successor.node_id).get()) ||
         (has_ended && is_update_paused(service))) {
       round.set_desired(successor, TaskState::kShutdown);
     } else if (successor.status.state >= TaskState::kReady || !successor.status.err.empty()) {

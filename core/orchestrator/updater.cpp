@@ -6,8 +6,8 @@
 #include "core/model/restart_policy.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 
@@ -21,7 +21,7 @@ using state::Ref;
 constexpr Duration kRejectedRetryDelay = minutes(1);
 
 bool is_dirty_now(const Round& round, const Service& service, const Task& task) {
-  return is_dirty(service, task, round.draft.node(task.node_id).get());
+  return state::is_dirty(service, task, round.draft.node(task.node_id).get());
 }
 
 bool is_slot_dirty(const Round& round, const Service& service, const Slot& slot) {

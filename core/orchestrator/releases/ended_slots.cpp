@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/constraint.h"
+#include "core/state/dirty.h"
 
 namespace es::orchestrator {
 
@@ -19,7 +19,8 @@ bool has_slot_ended(const state::Draft& draft, const Service& service, const Slo
   if (last.desired_state != TaskState::kShutdown || last.is_suspended) return false;
   if (!is_terminal(last.status.state)) return false;
   const state::Ref<Node> node = draft.node(last.node_id);
-  if (is_dirty(service, last, node.get())) return false;  // The updater replaces it in its turn.
+  if (state::is_dirty(service, last, node.get()))
+    return false;  // The updater replaces it in its turn.
   if (!is_global(service)) return true;
   // A global service also has slots on the nodes that it has left.
   if (last.status.state == TaskState::kShutdown || last.status.state == TaskState::kOrphaned)

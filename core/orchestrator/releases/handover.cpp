@@ -2,9 +2,9 @@
 
 #include "core/allocator/ports.h"
 #include "core/model/restart_policy.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/placement/filter.h"
+#include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 
 namespace es::orchestrator {
@@ -40,7 +40,7 @@ bool needs_room_of(const Round& round, const Task& successor, const Task& old) {
 
 void finish_handover(Round& round, const Service& service, const Task& old, const Task& successor) {
   const bool is_waiting = successor.desired_state == TaskState::kReady;
-  if (is_dirty(service, successor, round.draft.node(successor.node_id).get())) {
+  if (state::is_dirty(service, successor, round.draft.node(successor.node_id).get())) {
     if (is_waiting || is_serving(old.status)) round.set_desired(successor, TaskState::kShutdown);
   } else if (is_over(round, successor)) {
     round.set_desired(has_done_its_work(successor) ? old : successor, TaskState::kShutdown);
@@ -68,7 +68,7 @@ void switch_ports(Round& round, Service service) {
   });
   for (const state::Ref<Task>& task : round.draft.tasks_of_service(service.id)) {
     if (has_other_target && is_serving(task->status) &&
-        is_dirty(service, *task, round.draft.node(task->node_id).get()))
+        state::is_dirty(service, *task, round.draft.node(task->node_id).get()))
       round.set_desired(*task, TaskState::kShutdown);
   }
   round.draft.put(std::move(service));

@@ -5,9 +5,9 @@
 #include "core/model/job_schedule.h"
 #include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/constraint.h"
+#include "core/state/dirty.h"
 #include "core/state/image_catalog.h"
 #include "core/state/volume_bindings.h"
 
@@ -62,7 +62,7 @@ class SlotSurvey {
 
   bool is_new(const Task& task) const {
     if (service_.job_status) return task.job_iteration == service_.job_status->iteration.index;
-    return !is_dirty(service_, task, draft_.node(task.node_id).get());
+    return !state::is_dirty(service_, task, draft_.node(task.node_id).get());
   }
 
   void note(SlotState state, const state::Ref<Task>& task) {

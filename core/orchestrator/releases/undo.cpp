@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "core/orchestrator/commands/service_commands.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/slot.h"
 #include "core/placement/data_group.h"
+#include "core/state/dirty.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -135,12 +135,12 @@ class ReleaseUndo {
   }
 
   bool has_untouched_slot(const Service& service) const {
-    return std::ranges::any_of(slots_of(service, draft_.tasks_of_service(service.id)),
-                               [&](const Slot& slot) {
-                                 const Task& task = *slot.tasks.back();
-                                 return task.desired_state <= TaskState::kRunning &&
-                                        is_dirty(service, task, draft_.node(task.node_id).get());
-                               });
+    return std::ranges::any_of(
+        slots_of(service, draft_.tasks_of_service(service.id)), [&](const Slot& slot) {
+          const Task& task = *slot.tasks.back();
+          return task.desired_state <= TaskState::kRunning &&
+                 state::is_dirty(service, task, draft_.node(task.node_id).get());
+        });
   }
 
   // The release may name or prune a service that a replaced release has stopped for its successor.

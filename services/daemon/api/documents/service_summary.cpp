@@ -9,10 +9,10 @@
 #include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
 #include "core/orchestrator/crash_loop.h"
-#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/constraint.h"
+#include "core/state/dirty.h"
 #include "services/daemon/api/documents/room_advice.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
@@ -92,7 +92,7 @@ schema::UpdateOverview update_overview(const Backends& backends, const Service& 
     changed_at = std::max(changed_at, task.meta.updated_at);
     const auto node = backends.cluster.tables()->node(task.node_id);
     if (is_wanted(task) && task.status.state == TaskState::kRunning &&
-        !orchestrator::is_dirty(service, task, node.get()))
+        !state::is_dirty(service, task, node.get()))
       ++updated;
   }
   const bool rolls_back = status.state >= UpdateState::kRollbackStarted;

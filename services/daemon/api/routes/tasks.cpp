@@ -2,7 +2,7 @@
 
 #include "core/base/utf8.h"
 #include "core/model/job_schedule.h"
-#include "core/orchestrator/dirty.h"
+#include "core/state/dirty.h"
 #include "services/daemon/api/filters.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/routes.h"
@@ -46,8 +46,7 @@ bool is_up_to_date(const state::Tables& tables, const Service* service, const Ta
   // A scheduled job keeps the tasks of earlier runs, and an update does not replace its tasks.
   if (service != nullptr && service->job_status && service->spec.labels.contains(kScheduleLabel))
     return task.job_iteration.value_or(0) == service->job_status->iteration.index;
-  return service != nullptr &&
-         !orchestrator::is_dirty(*service, task, tables.node(task.node_id).get());
+  return service != nullptr && !state::is_dirty(*service, task, tables.node(task.node_id).get());
 }
 
 bool passes_filters(const state::Tables& tables, const Filters& filters, const Task& task) {

@@ -1,10 +1,10 @@
-#include "core/orchestrator/dirty.h"
+#include "core/state/dirty.h"
 
 #include <algorithm>
 
 #include "core/state/constraint.h"
 
-namespace es::orchestrator {
+namespace es::state {
 
 namespace {
 
@@ -26,9 +26,9 @@ bool is_dirty(const Service& service, const Task& task, const Node* node) {
   TaskSpec adapted = *task.spec;
   // A task that has its image does not need a new login.
   if (task.status.state >= TaskState::kReady) adapted.container.login = wanted->container.login;
-  if (node && state::meets_constraints(wanted->placement.constraints, *node))
+  if (node && meets_constraints(wanted->placement.constraints, *node))
     adapted.placement = wanted->placement;
   return !(adapted == *wanted);
 }
 
-}  // namespace es::orchestrator
+}  // namespace es::state
