@@ -5,6 +5,7 @@
 
 #include "core/model/job_schedule.h"
 #include "core/model/stack.h"
+#include "core/state/dirty.h"
 #include "core/state/reservations.h"
 
 namespace es::dispatcher {
@@ -83,10 +84,14 @@ bool delays_restarts(const state::Tables& tables, const Dependency& dependency) 
 }
 
 // A failed release does not wait for a service that stays at its version, or that has no other
-// version and has never run.
-bool awaits_start(const Rollout& rollout, bool has_run) {
+// version and has never run. No release waits for a version that it replaces before it has run.
+bool awaits_start(const Service& service, const Task& task, const Node* node, bool has_run) {
+  if (!service.rollout || service.job_status) return false;
+  const Rollout& rollout = *service.rollout;
   if (rollout.stage == RolloutStage::kKept) return false;
-  return rollout.stage != RolloutStage::kRolledBack || rollout.undo != UndoAction::kNone || has_run;
+  if (has_run) return true;
+  if (rollout.stage == RolloutStage::kPending || state::is_dirty(service, task, node)) return false;
+  return rollout.stage != RolloutStage::kRolledBack || rollout.undo != UndoAction::kNone;
 }
 
 }  // namespace
@@ -184,7 +189,7 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
   const bool starts_again = has_spec_run(tables, task);
   const state::Ref<Service> own = tables.service(task.service_id);
   const bool is_in_release =
-      own && own->rollout && !own->job_status && awaits_start(*own->rollout, starts_again);
+      own && awaits_start(*own, task, tables.node(task.node_id).get(), starts_again);
   const std::string owner(network_owner_of(labels));
   const auto [known, is_new] = reasons_.try_emplace(
       {label_value(labels, kDependsOnLabel), owner, starts_again, is_in_release});
