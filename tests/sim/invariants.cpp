@@ -72,7 +72,7 @@ void Invariants::check(Board& board, Instant now) {
     report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
-  if (std::string what = dependencies_.check(board, now); !what.empty())
+  if (std::string what = dependencies_.check(board, events, now); !what.empty())
     report_violation(std::move(what));
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
   // A lost board that returns starts its old tasks until it hears of the restore (decision 0056).
