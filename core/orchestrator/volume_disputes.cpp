@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/limits.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/volume_moves.h"
+#include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
@@ -40,6 +42,38 @@ void dispute(state::Draft& draft, VolumeCopyId id, const VolumeCopy& rival) {
   fence_users(draft, rival);
   fence_users(draft, copy);
   draft.put(std::move(copy));
+}
+
+// A task shows where the data of its slot is, also if it is of a later version and is not adopted.
+// Without the claim, the slot would get an empty copy, like a new replica.
+void record_claim(state::Draft& draft, const Node& node, VolumeCopyId id,
+                  const VolumeClaim& claim) {
+  VolumeCopy copy = *draft.find<VolumeCopy>(id);
+  const Ref<Service> service = draft.service_by_name(claim.service);
+  if (copy.has_claim(claim) || copy.claims.size() >= kMaxTasksPerNode || !service ||
+      !service->spec.mode.replicated)
+    return;
+  // Any worker can claim to have a volume. That must not block a task that may not run there.
+  if (copy.state == CopyState::kUnbound &&
+      !state::meets_constraints(service->spec.task->placement.constraints, node))
+    return;
+  copy.state = CopyState::kBound;
+  copy.claims.push_back(claim);
+  const std::vector<Ref<VolumeCopy>> others = draft.copies_named(copy.name);
+  draft.put(std::move(copy));
+  for (const Ref<VolumeCopy>& rival : others) {
+    if (rival->state == CopyState::kBound && rival->has_claim(claim)) dispute(draft, id, *rival);
+  }
+}
+
+// Disputes an unbound copy with each bound one that it may have replaced.
+void dispute_unbound(state::Draft& draft, const VolumeCopy& copy,
+                     const std::vector<VolumeClaim>& claims) {
+  for (const Ref<VolumeCopy>& rival : draft.copies_named(copy.name)) {
+    if (rival->state == CopyState::kBound && rival->id != copy.id &&
+        !is_of_other_replica(draft, *rival, claims))
+      dispute(draft, copy.id, *rival);
+  }
 }
 
 // The restore may run on the board that had the volume, after its store was lost.
@@ -117,7 +151,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
   forget_adopted_mirrors(draft, node.id);
 
   for (const Ref<VolumeCopy>& copy : draft.copies_on(node.id)) {
-    if (copy->state != CopyState::kUnbound) continue;
+    if (copy->state != CopyState::kUnbound && copy->state != CopyState::kBound) continue;
     std::vector<VolumeClaim> claims;
     for (const Task& task : report.tasks) {
       if (task.slot != 0 && mounts_volume(draft, node, task, copy->name))
@@ -126,12 +160,10 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
     const bool is_known = std::ranges::any_of(before, [&](const Ref<VolumeCopy>& old) {
       return old->id == copy->id && old->created_at == copy->created_at;
     });
-    if (is_known && claims.empty()) continue;
-    for (const Ref<VolumeCopy>& rival : draft.copies_named(copy->name)) {
-      if (rival->state == CopyState::kBound && rival->id != copy->id &&
-          !is_of_other_replica(draft, *rival, claims))
-        dispute(draft, copy->id, *rival);
-    }
+    if (copy->state == CopyState::kUnbound && !(is_known && claims.empty()))
+      dispute_unbound(draft, *copy, claims);
+    if (copy->is_host_path() || !copy->exists()) continue;
+    for (const VolumeClaim& claim : claims) record_claim(draft, node, copy->id, claim);
   }
 }
 

@@ -9,7 +9,8 @@
 namespace es::orchestrator {
 
 // Records the first inventory of a node after a restore. A bound copy that it lacks becomes
-// `is_missing`, and one that may be the successor of another node's becomes `is_disputed`.
+// `is_missing`, and one that may be the successor of another node's becomes `is_disputed`. The
+// slots of its tasks claim their copies.
 void record_surviving_volumes(state::Draft& draft, const Node& node,
                               const wire::SurvivorReport& report, Prng& prng);
 

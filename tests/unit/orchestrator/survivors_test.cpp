@@ -328,6 +328,28 @@ TEST_CASE("the copy of another replica is no dispute") {
   CHECK(restored.placement() == "old");
 }
 
+TEST_CASE("a slot that has moved to the bound copy of another replica waits for a decision") {
+  RT restored(true, 2);
+  Task second = restored.task(2, 6, 2);
+  second.node_id = RT::kOther;
+  state::bind_volumes(restored.draft, restored.service, second);
+  record_inventory(restored.draft, RT::kOther, {{"data", WallTime{200}}}, restored.prng);
+  const Task first = restored.task(3, 7);
+  restored.report(RT::kOther, {first}, {{"data", WallTime{200}}});
+  CHECK_FALSE(restored.should_run(first));
+  CHECK(restored.placement().find("other has a copy that may be newer") != std::string::npos);
+  restored.release("old");
+  CHECK(restored.placement() == "other");
+}
+
+TEST_CASE("a task that is not adopted binds no copy on a node where its service may not run") {
+  RT restored(true, 2);
+  restored.service.spec.task.own().placement.constraints = {"node.hostname!=other"};
+  restored.draft.put(restored.service);
+  restored.report(RT::kOther, {restored.task(2, 6, 2)}, {{"data", WallTime{200}}});
+  CHECK((state::copy_on(restored.draft, "data", RT::kOther)->state == CopyState::kUnbound));
+}
+
 TEST_CASE("restored data is used until the board with the original returns") {
   for (const bool has_joined_again : {false, true}) {
     RT restored(true);
