@@ -60,14 +60,22 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   return {};
 }
 
+// Only a running task can show a use that the backup lacks. Without one, a slot finds its data only if
+// there is no other copy, and no other replica has used this one.
 void VolumeInvariants::restored(const std::vector<const Board*>& found) {
+  const auto service_of = [](const std::string& slot) { return slot.substr(0, slot.rfind('.')); };
+  const auto before = uses_;
   std::erase_if(uses_, [&](const auto& use) {
     const auto& [slot, volume] = use.first;
     const auto copies = std::ranges::count_if(owners_, [&](const auto& one) {
       return one.second->runtime().volumes().contains(use.first.second);
     });
+    const auto replicas = std::ranges::count_if(before, [&](const auto& one) {
+      return one.first.second == use.first.second && one.second.board == use.second.board &&
+             service_of(one.first.first) == service_of(use.first.first);
+    });
     return volume.starts_with('/') || std::ranges::count(found, use.second.board) == 0 ||
-           (copies > 1 && !use.second.board->runtime().has_open(volume, slot));
+           ((copies > 1 || replicas > 1) && !use.second.board->runtime().has_open(volume, slot));
   });
 }
 
