@@ -169,10 +169,11 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
   const uint64_t wanted = service->spec.mode.replicated->replicas.value_or(1);
   std::vector<Slot> occupied;
   std::vector<Slot> free;
-  for (Slot& slot : slots_of(*service, round.draft.tasks_of_service(id))) {
+  const std::vector<Slot> slots = slots_of(*service, round.draft.tasks_of_service(id));
+  for (const Slot& slot : slots) {
     std::vector<Ref<Task>> tasks = restarts.updatable_tasks(round, *service, slot);
     if (tasks.empty()) {
-      free.push_back(std::move(slot));
+      free.push_back(slot);
     } else {
       occupied.push_back({slot.key, std::move(tasks)});
     }
@@ -182,7 +183,9 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
     if (!state::may_be_bound(*service) && service->device_bindings.empty() &&
         container_name_pattern(*service->spec.task).empty())
       occupied = sorted_for_scale_down(std::move(occupied));
-    for (size_t i = wanted; i < occupied.size(); ++i) vacate_slot(round, occupied[i], wanted);
+    // The history goes at once, or a release would take an old failure for the state of the slot.
+    for (size_t i = wanted; i < occupied.size(); ++i)
+      vacate_slot(round, *std::ranges::find(slots, occupied[i].key, &Slot::key), wanted);
     occupied.resize(wanted);
   }
   updates.advance(round, *service, without_moves(round, occupied));
