@@ -4,6 +4,8 @@
 #include <memory>
 
 #include "core/base/text.h"
+#include "core/orchestrator/commands/volume_abandon.h"
+#include "core/orchestrator/volume_moves.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/channel_workload.h"
 #include "tests/sim/cluster.h"
@@ -260,6 +262,20 @@ bool Simulation::await_reboot() {
   return true;
 }
 
+// A promotion is refused while a directory ties the same task to the old node, and says to abandon that.
+orchestrator::Command promotion(const state::Tables& tables, const std::string& name,
+                                const std::string& node) {
+  const state::Draft draft(tables);
+  for (const auto& copy : draft.copies_named(name)) {
+    if (!orchestrator::is_on_node(draft, *copy, node)) continue;
+    for (const auto& other : orchestrator::mounted_together(draft, copy)) {
+      if (other->is_host_path())
+        return orchestrator::AbandonVolume{other->name, other->node_id.to_string()};
+    }
+  }
+  return orchestrator::PromoteVolume{name, node};
+}
+
 // After a restore, two boards may claim a volume. The operator follows the advice of the pending task.
 void Simulation::settle_a_dispute() {
   Board* const manager = cluster_.leader();
@@ -271,7 +287,8 @@ void Simulation::settle_a_dispute() {
     const std::string name(words[3]);
     const std::string node(words[5]);
     if (words[2] == "promote")
-      return manager->command(orchestrator::PromoteVolume{name, node}, [](const auto&) {});
+      return manager->command(promotion(*manager->node()->tables(), name, node),
+                              [](const auto&) {});
     return manager->command(orchestrator::AbandonVolume{name, node}, [](const auto&) {});
   }
 }
