@@ -40,7 +40,8 @@ class ReleaseUndo {
       const Ref<Service> old = draft_.service_by_name(name);
       if (old && old->stopped_by == StoppedBy::kRelease && has_successor(old->spec))
         draft_.remove(old->id);
-      undo(name, {});
+      // A step that a replaced release has left unfinished must not run after its successor.
+      undo(name, {.is_step = old && was_step(old->spec)});
     }
     // Only now is it known which successors stay.
     for (const std::string& name : names) remove_if_superseded(name);
@@ -243,7 +244,7 @@ class ReleaseUndo {
            std::ranges::count(good_->completed, spec.name) > 0;
   }
 
-  // The last good release does not have a step that a failed one has kept.
+  // The last good release does not have a step of a failed or a replaced one.
   bool was_step(const ServiceSpec& spec) const {
     for (const ReleaseRef& release : releases_of(draft_, release_.stack)) {
       for (size_t i = 0; i < release->plans.size(); ++i) {
