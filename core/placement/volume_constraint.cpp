@@ -16,6 +16,26 @@ using Copies = std::vector<Ref<VolumeCopy>>;
 
 constexpr size_t kMaxCopiesNamed = 8;  // keeps a pending reason short
 
+struct Dispute {
+  const VolumeCopy* newer = nullptr;  // null: `older` is only missing
+  const VolumeCopy* older = nullptr;  // null: there is no dispute
+};
+
+// The user is advised to abandon `older`, so it must not be the copy of some other replica.
+Dispute dispute_among(const Copies& bound) {
+  Dispute found;
+  for (const Ref<VolumeCopy>& older : bound) {
+    const auto newer = std::ranges::find_if(bound, [&](const Ref<VolumeCopy>& one) {
+      return one->is_disputed && one != older && older->competes_with(*one);
+    });
+    const Dispute dispute{newer == bound.end() ? nullptr : newer->get(), older.get()};
+    if (older->is_missing()) return dispute;
+    if (dispute.newer != nullptr && (found.older == nullptr || found.older->is_disputed))
+      found = dispute;
+  }
+  return found;
+}
+
 // Returns the pending reason, with the remedy, for a task with this claim that mounts the volume
 // `name`; empty if its owner is not in doubt.
 PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
@@ -25,15 +45,8 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
   if (std::ranges::any_of(copies, [&](const auto& copy) { return copy->has_claim(claim); }))
     std::erase_if(copies, [&](const auto& copy) { return !copy->has_claim(claim); });
 
-  const VolumeCopy* newer = nullptr;
-  const VolumeCopy* older = nullptr;
-  for (const state::Ref<VolumeCopy>& copy : copies) {
-    if (copy->is_disputed && newer == nullptr)
-      newer = copy.get();
-    else if (older == nullptr || copy->is_missing())
-      older = copy.get();
-  }
-  if (older == nullptr || (newer == nullptr && !older->is_missing())) return {};
+  const auto [newer, older] = dispute_among(copies);
+  if (older == nullptr) return {};
   const std::string& owner = state::hostname_of(draft, *older);
   const std::string other = newer == nullptr ? "" : state::hostname_of(draft, *newer);
   std::string text = "volume " + name;
