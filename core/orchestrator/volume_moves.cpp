@@ -226,6 +226,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.hostname = state::hostname_of(draft, mirror.node_id);
   promoted.state = CopyState::kBound;
   promoted.claims = copy.claims;
+  promoted.is_disputed = copy.is_disputed;
   promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
   promoted.mirror = copy.mirror;
   promoted.service_mirror = copy.service_mirror;
