@@ -63,6 +63,9 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
 // Only a running task can show a use that the backup lacks. Without one, a slot finds its data only if
 // there is no other copy, and no other replica has used this one.
 void VolumeInvariants::restored(const std::vector<const Board*>& found) {
+  // If the new board of a volume is lost, the copy that the old one has handed over is the best one.
+  std::erase_if(moved_,
+                [&](const auto& one) { return std::ranges::count(found, one.second) == 0; });
   const auto service_of = [](const std::string& slot) { return slot.substr(0, slot.rfind('.')); };
   const auto before = uses_;
   std::erase_if(uses_, [&](const auto& use) {
@@ -86,7 +89,7 @@ std::string VolumeInvariants::check_move(const state::Tables& tables, const Volu
     if (std::ranges::count(copy->mirrors, demoted_id(old), &VolumeMirror::id) == 0 ||
         from == nullptr || to == nullptr)
       continue;
-    moved_.emplace(old.name, old.created_at);
+    moved_[{old.name, old.created_at}] = to;
     const auto source = from->runtime().volumes().find(old.name);
     const Volume* const mirror = to->mirrors().find(copy->promoted_from);
     if (source == from->runtime().volumes().end()) continue;  // its card was replaced

@@ -47,8 +47,9 @@ class VolumeInvariants {
   // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
   // The value is the log index of the last change before that.
   std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;
-  std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
-  std::set<std::string> start_first_;                 // names of services
+  // The boards that have received the copies with these names and times of creation.
+  std::map<std::pair<std::string, WallTime>, const Board*> moved_;
+  std::set<std::string> start_first_;  // names of services
 };
 
 }  // namespace es::sim
