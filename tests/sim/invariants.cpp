@@ -252,6 +252,9 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
     if (node != nullptr && node->before) release(*node->before);
     if (task != nullptr && task->before) release(*task->before);
     if (service != nullptr && service->before) release(*service->before);
+    // A task that had no node in the backup may also have run on a board that returns later.
+    if (task != nullptr && task->removed() && restored_at_ != WallTime{})
+      observed_.erase(task->before->id);
   }
   std::set<NodeId> nodes;
   for (const state::Event& event : events) {
