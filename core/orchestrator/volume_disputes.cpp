@@ -94,6 +94,21 @@ void take_over_own_copies(state::Draft& draft, const Node& node,
   }
 }
 
+// The backup may show a promotion that has ended since. Without its mirror, it could never complete, so
+// the copy counts as one that the node has had.
+void end_past_promotions(state::Draft& draft, NodeId node, const wire::VolumeInventory& inventory) {
+  if (!inventory.has_mirrors) return;
+  for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
+    if (known->promoted_from.empty() ||
+        std::ranges::count(inventory.mirrors, known->promoted_from, &MirrorSummary::id) > 0)
+      continue;
+    VolumeCopy copy = *known;
+    copy.promoted_from = {};
+    copy.presence = CopyPresence::kPresent;
+    draft.put(std::move(copy));
+  }
+}
+
 // A mirror that was made after the backup may be the newest data of a lost board.
 void adopt_mirrors(state::Draft& draft, NodeId node, const std::vector<MirrorSummary>& mirrors) {
   for (const MirrorSummary& mirror : mirrors) {
@@ -134,6 +149,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
                               const wire::SurvivorReport& report, Prng& prng) {
   const std::vector<VolumeSummary>& volumes = report.inventory.volumes;
   if (node.manager) take_over_own_copies(draft, node, volumes);
+  end_past_promotions(draft, node.id, report.inventory);
   const std::vector<Ref<VolumeCopy>> before = draft.copies_on(node.id);
   for (const Ref<VolumeCopy>& copy : before) {
     if (copy->state != CopyState::kBound || !copy->exists() || copy->is_host_path() ||
