@@ -6,6 +6,7 @@
 #include "core/model/limits.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/volume_moves.h"
+#include "core/state/bounds.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
@@ -63,6 +64,30 @@ void record_claim(state::Draft& draft, const Node& node, VolumeCopyId id,
   draft.put(std::move(copy));
   for (const Ref<VolumeCopy>& rival : others) {
     if (rival->state == CopyState::kBound && rival->has_claim(claim)) dispute(draft, id, *rival);
+  }
+}
+
+// No inventory lists the directories that tasks have written, so only a task shows that a slot has two.
+// The node's next report on its paths removes a copy that holds no data.
+void dispute_host_paths(state::Draft& draft, const Node& node, const Task& task, Prng& prng) {
+  for (const std::string& name : state::bindable_volumes(draft, task, node.id, node.description)) {
+    for (const Ref<VolumeCopy>& rival : draft.copies_named(name)) {
+      if (!rival->is_host_path() || rival->node_id == node.id ||
+          !rival->has_claim({task.service_name, task.slot}))
+        continue;
+      if (!state::copy_on(draft, name, node.id)) {
+        if (state::is_full<VolumeCopy>(draft)) return;
+        VolumeCopy copy;
+        copy.id = VolumeCopyId::draw(prng);
+        copy.name = name;
+        copy.node_id = node.id;
+        copy.hostname = node.description.hostname;
+        copy.has_options = true;  // it is neither mirrored nor moved
+        copy.presence = CopyPresence::kPresent;
+        draft.put(std::move(copy));
+      }
+      dispute(draft, state::copy_on(draft, name, node.id)->id, *rival);
+    }
   }
 }
 
@@ -181,6 +206,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
     if (copy->is_host_path() || !copy->exists()) continue;
     for (const VolumeClaim& claim : claims) record_claim(draft, node, copy->id, claim);
   }
+  for (const Task& task : report.tasks) dispute_host_paths(draft, node, task, prng);
 }
 
 void dispute_if_replaced(state::Draft& draft, VolumeCopyId id) {

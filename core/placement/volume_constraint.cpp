@@ -49,7 +49,7 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
   if (older == nullptr) return {};
   const std::string& owner = state::hostname_of(draft, *older);
   const std::string other = newer == nullptr ? "" : state::hostname_of(draft, *newer);
-  std::string text = "volume " + name;
+  std::string text = older->title();
   if (older->replaced_created_at != WallTime{})
     text += " was restored from the backup to " + owner;
   else
