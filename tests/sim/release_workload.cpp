@@ -96,6 +96,17 @@ bool ReleaseWorkload::is_busy() {
   return orchestrator::ReleaseView(draft, healed, *release).wait_reason().empty();
 }
 
+bool ReleaseWorkload::awaits_backoff() {
+  if (!is_busy()) return false;
+  for (const state::Ref<Service>& service : drawn_services(*cluster_.tables())) {
+    if (!service->rollout || !awaits_verdict(service->rollout->stage)) continue;
+    for (const state::Ref<Task>& task : cluster_.tables()->tasks_of_service(service->id)) {
+      if (task->desired_state == TaskState::kReady && task->start_delay >= minutes(1)) return true;
+    }
+  }
+  return false;
+}
+
 void ReleaseWorkload::start() {
   cluster_.world().script.on_start = std::bind_front(&ReleaseWorkload::on_start, this);
   StackRelease release = stack_.file();

@@ -22,6 +22,8 @@ class ReleaseWorkload {
   void step();
   // Returns true while a release is under way, and does not say what it waits for.
   bool is_busy();
+  // Returns true if the release awaits the next crash of a task that has a long restart delay by now.
+  bool awaits_backoff();
   // Call this when the cluster has converged. Checks the outcome, and then `count` more releases, the last
   // of which loses its leader or the whole site. Returns what is wrong; empty: nothing.
   std::string finish(int count);

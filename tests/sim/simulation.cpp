@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "core/base/text.h"
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/volume_moves.h"
 #include "tests/sim/backup.h"
@@ -300,7 +301,9 @@ std::string Simulation::converge() {
     return cluster_.upgrades().is_busy() ||
            cluster_.tables()->cluster()->upgrade.state == UpgradeState::kRunning;
   };
-  const Instant deadline = cluster_.world().schedule.now() + kConvergenceTimeout;
+  Instant deadline = cluster_.world().schedule.now() + kConvergenceTimeout;
+  // A new leader counts the three crashes of a new service from the beginning.
+  const Instant last_crash = cluster_.world().schedule.now() + kMaxRestartBackoff * 3;
   while (cluster_.violation().empty()) {
     cluster_.run(kConvergenceCheckInterval);
     cluster_.readmit();
@@ -308,7 +311,9 @@ std::string Simulation::converge() {
     if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading() &&
         !releases_.is_busy())
       break;
-    if (cluster_.world().schedule.now() < deadline) continue;
+    const Instant now = cluster_.world().schedule.now();
+    if (now < last_crash && releases_.awaits_backoff()) deadline = now + kConvergenceTimeout;
+    if (now < deadline) continue;
     const std::string missing = not_converged(cluster_);
     return "no convergence: " +
            (missing.empty() ? "an upgrade, a release or the clean-up goes on" : missing);
