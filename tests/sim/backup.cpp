@@ -43,7 +43,7 @@ Result<Backup> take_backup(Cluster& cluster) {
   const state::Tables& tables = *leader->node()->tables();
   Backup backup{tables.snapshot(), {}};
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
-    if (copy->state != CopyState::kBound) continue;
+    if (copy->state != CopyState::kBound || !tables.node(copy->node_id)) continue;
     for (size_t i = 0; i < cluster.size(); ++i) {
       const Board& board = cluster.board(i);
       const auto volume = board.runtime().volumes().find(copy->name);
