@@ -117,17 +117,14 @@ void LocalNode::pump_agent(Step& step) {
 void LocalNode::describe(Step& step, NodeDescription description) {
   description.paths = paths_.report();
   if (options_.description == description) return;
-  // A registration with the old report may be on its way to any manager, and would open the next
-  // session. A roll-out would then wait for the new report for good.
-  const bool must_correct =
-      !session_.is_open() && (options_.description.upgrade != description.upgrade ||
-                              options_.description.boot != description.boot);
+  // A roll-out would wait for good if the leader missed the new report.
+  const bool is_awaited = options_.description.upgrade != description.upgrade ||
+                          options_.description.boot != description.boot;
   options_.description = std::move(description);
   agent_.set_description(options_.description);
-  session_.reopen(step, "the description of this node changed");
-  if (!must_correct) return;
-  for (const wire::ManagerAddress& manager : membership().managers)
-    session_.send_register(step, manager);
+  const char* const reason = "the description of this node changed";
+  if (is_awaited) return session_.correct_registration(step, reason);
+  session_.reopen(step, reason);
 }
 
 Instant LocalNode::next_deadline(Instant agent_deadline) const {

@@ -96,7 +96,8 @@ void LocalNode::route(Step& step, const EventBody& body) {
             if (is_requested == agent_.is_shutting_down()) return;
             agent_.set_shutting_down(step.now, is_requested);
             manager_.set_shutting_down(step.now, is_requested);
-            session_.reopen(step, is_requested ? "this node shuts down" : "this node stays on");
+            session_.correct_registration(
+                step, is_requested ? "this node shuts down" : "this node stays on");
           },
           [&](const DaemonStopping&) { fencing_.daemon_stops(); },
           [&](const LeaseWaived& event) { fencing_.waive_lease(event.volume); },

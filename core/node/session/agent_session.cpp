@@ -96,6 +96,14 @@ void AgentSession::reopen(Step& step, std::string_view reason) {
   link_.reopen(step.now);
 }
 
+void AgentSession::correct_registration(Step& step, std::string_view reason) {
+  const bool was_open = is_open();
+  reopen(step, reason);
+  if (was_open) return;
+  for (const wire::ManagerAddress& manager : membership_.record().managers)
+    send_register(step, manager);
+}
+
 void AgentSession::start_over(Step& step, std::string_view reason) {
   closed(step, link_.session_leader(), reason);
   link_ = LeaderLink(membership_.record().managers);

@@ -46,6 +46,9 @@ class AgentSession {
   void send_register(Step& step, const wire::ManagerAddress& to) const;
   // Closes the session, and registers again at once. `reason` is for the log.
   void reopen(Step& step, std::string_view reason);
+  // Like reopen(), for a change that the leader must not miss. Without a session, an older registration
+  // may be on its way to any manager, and would open the next one. So each manager gets the new one.
+  void correct_registration(Step& step, std::string_view reason);
   // Closes the session if `node` is its leader. `reason` is for the log.
   void peer_lost(Step& step, NodeId node, std::string_view reason);
   // Gossip says so, which any member can forge. If `node` is the leader, the session is closed only

@@ -1,5 +1,6 @@
 #include "core/node/session/agent_session.h"
 
+#include "tests/unit/node/lone_worker.h"
 #include "tests/unit/node/node_parts.h"
 
 namespace es::node {
@@ -56,6 +57,18 @@ TEST_CASE("a session for another board with this identity is ignored") {
   CHECK(parts.session.receive(parts.step, kManagerNode, info) ==
         AgentSession::InfoResult::kIgnored);
   CHECK(parts.out.list.empty());
+}
+
+// The leader would otherwise count the node as down for good (seed 117090921).
+TEST_CASE("a node without a session tells each manager that its shutdown is cancelled") {
+  Worker worker;
+  worker.membership.managers.push_back({NodeId{{7, 2}}, 2, {"10.0.0.3", 2377}});
+  worker.membership.managers.push_back({NodeId{{7, 3}}, 3, {"10.0.0.4", 2377}});
+  worker.start(worker.membership);
+  worker.step(ShutdownChanged{true});
+  worker.registers = 0;
+  worker.step(ShutdownChanged{false});
+  CHECK(worker.registers >= 3);
 }
 
 TEST_CASE("an idle cluster logs nothing") {
