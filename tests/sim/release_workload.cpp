@@ -123,13 +123,26 @@ void ReleaseWorkload::step() {
     leader->command(draw_command(), [](const auto&) {});
 }
 
+bool ReleaseWorkload::waits_for_data(const Service& service) {
+  return std::ranges::any_of(cluster_.tables()->tasks_of_service(service.id), [](const auto& task) {
+    return state::needs_node(*task) && task->status.reason == TaskReason::kVolume;
+  });
+}
+
+void ReleaseWorkload::note_untried_services() {
+  const state::Ref<StackRelease> release = newest();
+  if (!release || release->phase != ReleasePhase::kSucceeded ||
+      release->trial.state == TrialState::kRunning)
+    return;
+  for (const state::Ref<Service>& service : drawn_services(*cluster_.tables())) {
+    if (waits_for_data(*service)) untried_.emplace(release->number, service->spec.name);
+  }
+}
+
 // Returns true if the service cannot work: it or a dependency is faulty, or waits for lost data.
 bool ReleaseWorkload::is_broken(const std::string& name) {
   const state::Ref<Service> service = cluster_.tables()->service_by_name(name);
-  if (!service || stack_.is_faulty(service->spec)) return true;
-  for (const state::Ref<Task>& task : cluster_.tables()->tasks_of_service(service->id)) {
-    if (state::needs_node(*task) && task->status.reason == TaskReason::kVolume) return true;
-  }
+  if (!service || stack_.is_faulty(service->spec) || waits_for_data(*service)) return true;
   return std::ranges::any_of(dependencies_of(service->spec.task->container.labels),
                              [&](const Dependency& one) { return is_broken(one.service); });
 }
@@ -147,7 +160,8 @@ std::string ReleaseWorkload::check_verdicts() {
   if (release.goes_forward()) return {};
   for (size_t i = 0; i < release.plans.size() && release.phase == ReleasePhase::kSucceeded; ++i) {
     const ServicePlan& plan = release.plans[i];
-    if (!plan.has_new_version() || plan.was_crashing || !stack_.is_faulty(release.services[i]))
+    if (!plan.has_new_version() || plan.was_crashing || !stack_.is_faulty(release.services[i]) ||
+        untried_.contains({release.number, release.services[i].name}))
       continue;
     if (std::ranges::none_of(orchestrator::prerequisites_of(release, i),
                              [this](const std::string& name) { return is_broken(name); }))

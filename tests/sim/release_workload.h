@@ -3,6 +3,9 @@
 // a drawn stack, and rolls it back. Afterwards it waits for each release, and checks the promises of
 // docs/releases.md. Boards lose their power in each phase.
 
+#include <set>
+#include <utility>
+
 #include "tests/sim/cluster.h"
 #include "tests/sim/drawn_stack.h"
 
@@ -24,6 +27,9 @@ class ReleaseWorkload {
   bool is_busy();
   // Returns true if the release awaits the next crash of a task that has a long restart delay by now.
   bool awaits_backoff();
+  // Call this before the operator gives up lost data. A service that has waited for its data until its
+  // trial was over could not fail that trial.
+  void note_untried_services();
   // Call this when the cluster has converged. Checks the outcome, and then `count` more releases, the last
   // of which loses its leader or the whole site. Returns what is wrong; empty: nothing.
   std::string finish(int count);
@@ -43,6 +49,7 @@ class ReleaseWorkload {
   void on_start(const ScriptedRuntime& board, const ports::ContainerConfig& config);
   void cut_power();
   state::Ref<StackRelease> newest();
+  bool waits_for_data(const Service& service);
   bool is_broken(const std::string& name);
   std::string describe();
   // These return what is wrong.
@@ -58,7 +65,8 @@ class ReleaseWorkload {
   uint64_t request_count_ = 0;
   // The owner may have asked to go back from the versions up to this one.
   uint64_t rolled_back_until_ = 0;
-  std::vector<Container> containers_;  // All that the stack has started, in order.
+  std::vector<Container> containers_;                   // All that the stack has started, in order.
+  std::set<std::pair<uint64_t, std::string>> untried_;  // numbers of releases, and their services
   std::string violation_;
 };
 

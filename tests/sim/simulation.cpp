@@ -297,6 +297,7 @@ void Simulation::settle_a_dispute() {
 // Returns the violation; empty: the cluster is in the requested state.
 std::string Simulation::converge() {
   if (runs_reboots(plan_.seed) && !await_reboot()) return "no convergence: a reboot goes on";
+  releases_.note_untried_services();
   const auto is_upgrading = [this] {
     return cluster_.upgrades().is_busy() ||
            cluster_.tables()->cluster()->upgrade.state == UpgradeState::kRunning;
