@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/ascii.h"
 #include "core/base/closest_match.h"
@@ -50,7 +51,7 @@ std::string unknown_setting(std::string_view key) {
   for (const auto table : {daemon_flags(), file_keys()}) {
     for (const Setting& setting : table) keys.emplace_back(setting.key);
   }
-  // A key without its first word, such as "label", is too far from "engine-label" for a misspelling.
+  // A key without its first word, such as "window", is too far from "bundle-window" for a misspelling.
   std::vector<std::string> longer_keys;
   for (const std::string& one : keys) {
     if (one.ends_with("-" + std::string(key))) longer_keys.push_back(one);
@@ -74,6 +75,16 @@ Result<std::string> parse_line_value(const ConfigLine& line) {
   return std::string(value);
 }
 
+// The files on boards are stored data, so a key that was renamed keeps its effect.
+std::string_view present_name_of(std::string_view key) {
+  constexpr std::pair<std::string_view, std::string_view> kRenamedKeys[] = {
+      {"group", "socket-group"}, {"label", "engine-label"}, {"overlay", "dt-overlay"}};
+  for (const auto& [former, present] : kRenamedKeys) {
+    if (key == former) return present;
+  }
+  return key;
+}
+
 std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& to) {
   const std::string_view key = line.key();
   const bool is_plain = key.find_first_not_of("abcdefghijklmnopqrstuvwxyz-") == key.npos;
@@ -81,9 +92,10 @@ std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& t
       key.find_first_of(" \t:") != key.npos)
     return ConfigError{"must be KEY = VALUE"};
   if (key == "config") return ConfigError{"a configuration file cannot include another one"};
-  const auto flag = std::ranges::find(daemon_flags(), key, &Setting::key);
+  const std::string_view name = present_name_of(key);
+  const auto flag = std::ranges::find(daemon_flags(), name, &Setting::key);
   const bool is_flag = flag != daemon_flags().end();
-  const auto setting = is_flag ? flag : std::ranges::find(file_keys(), key, &Setting::key);
+  const auto setting = is_flag ? flag : std::ranges::find(file_keys(), name, &Setting::key);
   if (!is_flag && setting == file_keys().end()) return ConfigError{unknown_setting(key)};
   const auto value = parse_line_value(line);
   const Status status = value.ok() ? setting->apply(*value, to) : value.error();

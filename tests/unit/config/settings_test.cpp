@@ -73,10 +73,7 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
             "bundle-url = https://host/c",
             "line 3: bundle-url: two other lines have a URL for bundles of this name"},
            {"config = /x", "line 1: a configuration file cannot include another one"},
-           {"overlay = spi", "line 1: unknown key \"overlay\"; did you mean dt-overlay?"},
-           {"group = users", "line 1: unknown key \"group\"; did you mean socket-group?"},
-           {"label = a=1",
-            "line 1: unknown key \"label\"; did you mean engine-label or disk-label?"},
+           {"window = 22-4", "line 1: unknown key \"window\"; did you mean bundle-window?"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},
@@ -228,4 +225,13 @@ TEST_CASE("the static address goes to one device: the radio if Wi-Fi is set") {
 }
 
 }  // namespace
+TEST_CASE("the keys of commit 0b7c5728 keep their effect beside their new names") {
+  Settings former;
+  CHECK(apply_config("label = a=1\nengine-label = b=2\ngroup = users\noverlay = spi", former)
+            .empty());
+  CHECK(former.engine_labels == Labels{{"a", "1"}, {"b", "2"}});
+  CHECK(former.socket_group == "users");
+  CHECK(former.board.overlays == std::vector<std::string>{"spi"});
+}
+
 }  // namespace es::config::settings_test
