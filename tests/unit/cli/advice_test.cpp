@@ -62,9 +62,7 @@ TEST_CASE("a habit from another program leads to the command that does the same"
            {"swarm token", "join-token worker"},
            {"swarm create", "init"},
            {"container start 3kx9", "service scale SERVICE=1"},
-           // The names of versions before 0.1.0
-           {"volume release db", "volume abandon"},
-           {"volume failover --off db", "volume update --failover"},
+           // Other programs for backups
            {"backup site.backup", "backup create FILE"},
            {"backup --volumes site.backup", "backup create FILE"},
            {"backup status", "backup schedule"},

@@ -92,8 +92,6 @@ TEST_CASE("errors name the flag, or the line of the file") {
   for (const Case& c : {
            Case{{"--nosuch"}, "unknown flag --nosuch"},
            Case{{"--data-dri", "/x"}, "unknown flag --data-dri; did you mean --data-dir?"},
-           Case{{"--group", "docker"}, "--group: use --socket-group"},
-           Case{{"--label=a=1"}, "--label: use --engine-label"},
            Case{{"--data-dir"}, "flag --data-dir needs a value"},
            Case{{"--data-dir", "x"}, "--data-dir: \"x\": must be an absolute path"},
            Case{{"--gossip-port", "0"}, "--gossip-port: \"0\": must be a port between 1 and 65535"},

@@ -37,10 +37,6 @@ constexpr DockerCommand kDockerCommands[] = {
     {"compose", "use `edgeswarm stack deploy`"},
     {"network connect", "use `edgeswarm service update --network-add`"},
     {"network disconnect", "use `edgeswarm service update --network-rm`"},
-    {"volume release", "use `edgeswarm volume abandon`"},
-    {"volume failover",
-     "use `edgeswarm volume update --failover`; on a board that is alone, `edgeswarm volume "
-     "unfence`"},
     {"plugin", "plugins are not supported"},
     {"system prune", "use `edgeswarm image prune`, `network prune` and `volume prune`"},
 };

@@ -28,7 +28,6 @@ void declare_label_settings(Syntax& syntax, Json& changes) {
     const std::string_view name = kRescheduleSettings[i].label;
     const std::string suffix(name.substr(name.rfind('.') + 1));
     syntax.value("reschedule-" + suffix, "DURATION", kHelp[i], label(name, check_reschedule_label));
-    syntax.refuse("failover-" + suffix, "use --reschedule-" + suffix);
   }
   syntax.value("managers", "N", "Keep 3, 5 or 7 managers automatically; 0: by hand (default 3)",
                label(kManagersLabel, check_manager_label));

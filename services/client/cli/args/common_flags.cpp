@@ -81,8 +81,6 @@ void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes
   syntax.toggle("no-images", "Leave out the loaded images", parse_into(has_images, negated));
   syntax.toggle("no-volumes", "Leave out the data of volumes", parse_into(has_volumes, negated));
   syntax.flag(has_bind_volumes, "bind-volumes", "Add the directories of volumes with o=bind");
-  syntax.refuse("images", "a backup has them, unless you give --no-images");
-  syntax.refuse("volumes", "a backup has them, unless you give --no-volumes");
 }
 
 }  // namespace es::client::cli

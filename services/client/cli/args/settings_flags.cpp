@@ -26,8 +26,6 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
     syntax.value(flag.key, flag.metavar, flag.help,
                  [&flag, &to](const std::string& text) { return flag.apply(text, to); });
   }
-  syntax.refuse("group", "use --socket-group");  // These two are flags of dockerd.
-  syntax.refuse("label", "use --engine-label");
   to.registries.proxies = registry::Proxies::from_environment();
   auto parsed = syntax.parse();
   to.registries.resolver = {to.run_dir, to.data_dir};

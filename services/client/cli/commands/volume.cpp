@@ -204,7 +204,6 @@ Result<int> volume_promote(Call& call) {
   std::string node;
   Syntax syntax(call, {"volume promote shop_db"});
   syntax.text(node, "from", "NODE", "The lost node, if several nodes have a copy");
-  syntax.refuse("node", "name the lost node with --from");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
