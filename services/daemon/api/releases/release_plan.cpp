@@ -349,6 +349,21 @@ class ReleasePlanner {
     }
   }
 
+  // The client gives a service this label together with Compose's defaults.
+  void warn_of_other_defaults(const StackObject& one, const ServiceSpec& before,
+                              const ServiceSpec& after) {
+    const auto follows_compose = [](const ServiceSpec& spec) {
+      return spec.task->container.labels.contains("com.docker.compose.service");
+    };
+    if (follows_compose(before) == follows_compose(after)) return;
+    plan_.response.warnings.push_back(
+        one.location + "service " + one.name +
+        (follows_compose(after)
+             ? " had Swarm's defaults, and gets Compose's; to keep Swarm's, add"
+             : " had Compose's defaults, and gets Swarm's; to keep Compose's, remove") +
+        " the line `x-edgeswarm: {defaults: swarm}`");
+  }
+
   Status add_service(const StackObject& one, StackRelease& release) {
     const Ref<Service> existing = draft_.service_by_name(one.name);
     json::UnknownNames unknown;
@@ -377,6 +392,7 @@ class ReleasePlanner {
          warnings_of(call_, unknown, existing ? &existing->spec : nullptr, spec))
       plan_.response.warnings.push_back(one.location + warning);
     warn_of_shared_name(one, spec, release);
+    if (existing) warn_of_other_defaults(one, existing->spec, spec);
     const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
     ServicePlan& plan = release.plans.emplace_back();
     if (spec.update && sets("/UpdateConfig/FailureAction"))
