@@ -197,9 +197,10 @@ struct Channel {
       field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
       field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
       field(11, "Deployed", &Channel::has_deployed),
-      field(12, "UnprovenStacks", &Channel::unproven_stacks), field(13, "Check", &Channel::check),
-      field(25, "Settings", &Channel::settings), field(26, "Configured", &Channel::configured),
-      field(27, "KeptNodes", &Channel::kept_nodes), field(35, "Output", &Channel::output));
+      field(12, "UnprovenStacks", &Channel::unproven_stacks),
+      field(13, "Check", &Channel::check, since(12)), field(25, "Settings", &Channel::settings),
+      field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes),
+      field(35, "Output", &Channel::output));
   bool operator==(const Channel&) const = default;
 };
 

@@ -4,35 +4,39 @@
 // data before all managers are updated, because all managers must understand the log in the same
 // way. An older manager that finds newer data in the log stops there and asks to be updated.
 //
-// Raise kFeatureLevel in the release that brings a new kind of object, action or command, or a new
-// field of an object, and mark those with the new level (core/base/fields.h).
+// Every commit of main counts as released. So raise kFeatureLevel in the commit that brings a new
+// kind of object, action or command, or a new field of an object, and mark those with the new level
+// (core/base/fields.h).
 //
 // A binary on trial behaves as if it had the level of the previous binary
 // (docs/formats/upgrade.md). So a new format of any file in the data directory needs a new level,
 // too.
 
 #include <cstdint>
+#include <string_view>
 
-#include "core/base/result.h"
+#include "core/base/version_order.h"
 
 namespace es {
 
 // The level of this version.
-constexpr uint32_t kFeatureLevel = 11;
-// The level of version 0.1.0. The levels below it were never released, and their data and nodes are
-// refused. Fields and labels that this level knows are not marked with any level.
+constexpr uint32_t kFeatureLevel = 13;
+// The level of the first released commit, 0b7c5728. Fields and labels that this level knows are not
+// marked with any level.
 constexpr uint32_t kMinFeatureLevel = 11;
+// The level of commit d29bef3e, whose program states the level 11 for itself. No cluster's row ever
+// has this level, because such a leader would then refuse new managers of its own version.
+constexpr uint32_t kUnstatedLevel = 12;
+constexpr std::string_view kFirstUnstatedVersion = "0.1.0~20270104084740";
+constexpr std::string_view kLastUnstatedVersion = "0.1.0~20270104223143";
 
-// Returns the error for a data directory or a backup from before kMinFeatureLevel.
-inline Error unsupported_data() {
-  return {Errc::kUnsupported,
-          "this data is from a version of edgeswarm that was never released and is not supported; "
-          "move it away, and create or join a cluster again"};
+// Returns the level of a program with this version that states the level `stated`. A later version
+// that states the level 11 is on trial, and must be taken at its word.
+inline uint32_t actual_feature_level(uint32_t stated, std::string_view version) {
+  const bool is_unstated = stated == kMinFeatureLevel &&
+                           !is_older_version(version, kFirstUnstatedVersion) &&
+                           !is_older_version(kLastUnstatedVersion, version);
+  return is_unstated ? kUnstatedLevel : stated;
 }
-
-// The reason why a node below kMinFeatureLevel may neither join nor open a session.
-constexpr const char* kUnsupportedNode =
-    "the node runs a version of edgeswarm that was never released and is not supported; install "
-    "the cluster's version on it";
 
 }  // namespace es

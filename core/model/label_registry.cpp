@@ -89,7 +89,7 @@ constexpr KnownLabel kKnownLabels[] = {
 
     {kInPlaceLabel, LabelPlace::kService},
     {kAddressesLabel, LabelPlace::kService, check_address_list},
-    {kFollowLabel, LabelPlace::kService, check_true},
+    {kFollowLabel, LabelPlace::kService, check_true, since(12)},
 
     {kMirrorLabel, LabelPlace::kService, check_mirror_label},
     {kFailoverLabel, LabelPlace::kService, check_mirror_label},

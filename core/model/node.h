@@ -148,7 +148,7 @@ struct Node {
   // (core/node/fencing/clone_detector.h). 0: none yet.
   uint64_t incarnation = 0;
   uint64_t earlier_incarnation = 0;
-  uint32_t feature_level = 0;            // of the version that it runs
+  uint32_t feature_level = 0;            // as its program states it
   NetworkAddress network_address;        // in the ingress network
   std::vector<StoredImage> images = {};  // at most kMaxStoredImages
   DeviceInventory devices = {};
@@ -176,5 +176,9 @@ struct Node {
       field(21, "ShutDown", &Node::is_shut_down), field(25, "Joining", &Node::is_joining));
   bool operator==(const Node&) const = default;
 };
+
+inline uint32_t actual_feature_level(const Node& node) {
+  return actual_feature_level(node.feature_level, node.description.engine_version);
+}
 
 }  // namespace es

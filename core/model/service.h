@@ -227,7 +227,7 @@ struct Service {
       field(18, "Rollout", &Service::rollout), field(19, "StoppedBy", &Service::stopped_by),
       field(20, "Skipped", &Service::is_skipped),
       field(21, "SpecFailed", &Service::has_spec_failed),
-      field(22, "FailedMoveVersion", &Service::failed_move_version));
+      field(22, "FailedMoveVersion", &Service::failed_move_version, since(12)));
   bool operator==(const Service&) const = default;
 };
 

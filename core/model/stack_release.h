@@ -152,7 +152,7 @@ struct ReleaseTrial {
   static constexpr auto kFields =
       field_list(field(1, "State", &ReleaseTrial::state), field(2, "Pruned", &ReleaseTrial::pruned),
                  field(3, "Rollouts", &ReleaseTrial::rollouts),
-                 field(4, "NetworkServices", &ReleaseTrial::network_services));
+                 field(4, "NetworkServices", &ReleaseTrial::network_services, since(12)));
   bool operator==(const ReleaseTrial&) const = default;
 };
 
@@ -179,11 +179,11 @@ struct ReleaseBundle {
   bool prunes = false;          // The request removes the stacks of the series that it lacks.
   bool is_from_server = false;  // and not from a file or a stick
 
-  static constexpr auto kFields = field_list(field(1, "Series", &ReleaseBundle::series),
-                                             field(2, "Sequence", &ReleaseBundle::sequence),
-                                             field(3, "Prune", &ReleaseBundle::prunes),
-                                             field(4, "FromServer", &ReleaseBundle::is_from_server),
-                                             field(10, "KeyList", &ReleaseBundle::key_list));
+  static constexpr auto kFields = field_list(
+      field(1, "Series", &ReleaseBundle::series), field(2, "Sequence", &ReleaseBundle::sequence),
+      field(3, "Prune", &ReleaseBundle::prunes),
+      field(4, "FromServer", &ReleaseBundle::is_from_server, since(12)),
+      field(10, "KeyList", &ReleaseBundle::key_list));
   bool operator==(const ReleaseBundle&) const = default;
 };
 
@@ -200,7 +200,7 @@ struct ReleaseOrigin {
   static constexpr auto kFields = field_list(
       field(1, "RequestID", &ReleaseOrigin::request_id), field(2, "User", &ReleaseOrigin::user),
       field(3, "Commit", &ReleaseOrigin::commit), field(5, "Bundle", &ReleaseOrigin::bundle),
-      field(6, "Project", &ReleaseOrigin::project));
+      field(6, "Project", &ReleaseOrigin::project, since(12)));
   bool operator==(const ReleaseOrigin&) const = default;
 };
 
@@ -272,10 +272,10 @@ struct StackRelease {
       field(17, "Completed", &StackRelease::completed),
       field(18, "FirstNumber", &StackRelease::first_number),
       field(19, "Downgrade", &StackRelease::is_downgrade), field(20, "Trial", &StackRelease::trial),
-      field(21, "OfferedBuilds", &StackRelease::offered_builds),
-      field(22, "RollbackTrial", &StackRelease::rollback_trial),
-      field(23, "ForwardCause", &StackRelease::forward_cause),
-      field(24, "CutOff", &StackRelease::is_cut_off));
+      field(21, "OfferedBuilds", &StackRelease::offered_builds, since(12)),
+      field(22, "RollbackTrial", &StackRelease::rollback_trial, since(12)),
+      field(23, "ForwardCause", &StackRelease::forward_cause, since(12)),
+      field(24, "CutOff", &StackRelease::is_cut_off, since(12)));
   bool operator==(const StackRelease&) const = default;
 };
 

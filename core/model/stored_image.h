@@ -48,8 +48,9 @@ struct StoredImage {
       field(3, "Platform", &StoredImage::platform), field(4, "State", &StoredImage::state),
       field(5, "Sequence", &StoredImage::sequence),
       field(6, "Superseded", &StoredImage::is_superseded),
-      field(7, "NamedAt", &StoredImage::named_at), field(8, "LoadCount", &StoredImage::load_count),
-      field(9, "FromRegistry", &StoredImage::is_from_registry));
+      field(7, "NamedAt", &StoredImage::named_at),
+      field(8, "LoadCount", &StoredImage::load_count, since(12)),
+      field(9, "FromRegistry", &StoredImage::is_from_registry, since(12)));
   bool operator==(const StoredImage&) const = default;
 };
 

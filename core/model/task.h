@@ -88,7 +88,7 @@ struct ContainerStatus {
       field(5, "Health", &ContainerStatus::health), field(6, "Storage", &ContainerStatus::storage),
       field(7, "KeptVolumes", &ContainerStatus::has_kept_volumes),
       field(8, "HealthCheck", &ContainerStatus::has_health_check),
-      field(9, "DataUnchanged", &ContainerStatus::is_data_unchanged));
+      field(9, "DataUnchanged", &ContainerStatus::is_data_unchanged, since(12)));
   bool operator==(const ContainerStatus&) const = default;
 };
 
@@ -259,7 +259,8 @@ struct Task {
       field(18, "HomeNodeID", &Task::home_node), field(19, "Replaces", &Task::replaces),
       field(25, "SpecHasRun", &Task::has_spec_run), field(26, "WaitsFor", &Task::waits_for),
       field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths),
-      field(29, "ChecksData", &Task::checks_data), field(30, "Followed", &Task::is_followed));
+      field(29, "ChecksData", &Task::checks_data, since(12)),
+      field(30, "Followed", &Task::is_followed, since(12)));
   bool operator==(const Task&) const = default;
 };
 

@@ -81,7 +81,7 @@ struct EarlierUpgrade {
 struct Upgrade {
   UpgradeOrder order;
   std::string name;            // of the bundle, for messages
-  uint32_t feature_level = 0;  // of the cluster, before any node had this bundle
+  uint32_t feature_level = 0;  // the lowest to which a rollback would take the cluster or a node
   UpgradeState state = UpgradeState::kCompleted;
   NodeId node;        // whose turn it is, or was when it failed; may be empty
   NodeId source;      // the manager that must send the order to `node` now; may be empty

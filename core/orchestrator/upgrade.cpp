@@ -206,6 +206,14 @@ void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeI
   draft.put(std::move(cluster));
 }
 
+void note_upgraded(state::Draft& draft, const Node& before) {
+  const Upgrade& upgrade = draft.cluster()->upgrade;
+  if (upgrade.node != before.id || upgrade.feature_level <= before.feature_level) return;
+  Cluster cluster = *draft.cluster();
+  cluster.upgrade.feature_level = before.feature_level;
+  draft.put(std::move(cluster));
+}
+
 // After a failure, the level is free again when the operator has upgraded or removed each node that
 // lacks it: one may have failed in an earlier roll-out. A rollback can always be repeated.
 bool holds_feature_level(const state::Draft& draft, uint32_t level) {

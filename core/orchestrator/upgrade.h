@@ -26,6 +26,10 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
 // the cluster.
 void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeId leader);
 
+// Call this when a node registers with a higher feature level than its row `before` has. A worker
+// that was behind the cluster now converts its files, so the roll-out can no longer be undone.
+void note_upgraded(state::Draft& draft, const Node& before);
+
 // True if the cluster must stay below feature level `level`, so that the roll-out can be undone.
 bool holds_feature_level(const state::Draft& draft, uint32_t level);
 

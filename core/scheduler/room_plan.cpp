@@ -233,6 +233,8 @@ bool may_move_for_room(const Task& task) {
 
 std::vector<Ref<Task>> movable_tasks(const Draft& draft, const state::Liveness& liveness) {
   std::vector<Ref<Task>> movable;
+  // This level cannot store that a move has failed, so the move would be repeated for ever.
+  if (draft.base().cluster() && draft.base().feature_level() == kMinFeatureLevel) return movable;
   for (const Ref<Service>& service : draft.services()) {
     if (!service->spec.mode.replicated || !state::reserves_resources(*service->spec.task) ||
         is_updating(*service) || is_rolling_out(*service) || is_suspended(*service) ||

@@ -1,6 +1,8 @@
 #include "core/state/tables.h"
-#include "core/base/ascii.h"
 
+#include <algorithm>
+
+#include "core/base/ascii.h"
 #include "core/state/reservations.h"
 
 namespace es::state {
@@ -8,6 +10,24 @@ namespace es::state {
 Ref<Cluster> Tables::cluster() const {
   const auto& clusters = rows<Cluster>();
   return clusters.empty() ? nullptr : clusters.begin()->second;
+}
+
+// A field of the unstated level proves that each manager in service can read it, and must not get
+// lost. The managers' versions cannot replace this proof: when all managers are upgraded, they no
+// longer show to which program a rollback would return.
+uint32_t Tables::feature_level() const {
+  const uint32_t stated = cluster()->feature_level;
+  if (stated != kMinFeatureLevel) return stated;
+  uint32_t oldest = UINT32_MAX;
+  for (const NodeId id : managers_) oldest = std::min(oldest, actual_feature_level(*node(id)));
+  return has_unstated_level_ || oldest == kUnstatedLevel ? kUnstatedLevel : stated;
+}
+
+// The cluster's row is missing while it is being replaced.
+bool Tables::needs_level_check() const {
+  const auto& clusters = rows<Cluster>();
+  return !has_unstated_level_ &&
+         (clusters.empty() || clusters.begin()->second->feature_level == kMinFeatureLevel);
 }
 
 Ref<Service> Tables::service_by_name(std::string_view name) const {

@@ -19,6 +19,7 @@
 #include "core/state/node_usage.h"
 #include "core/state/objects.h"
 #include "core/state/waiting.h"
+#include "core/wire/codec.h"
 
 namespace es::state {
 
@@ -87,8 +88,9 @@ class Tables {
   //   kUnsupported    objects of this kind cannot be removed
   Applied apply(uint64_t index, const Change& change);
 
-  // Returns false for the tables of a cluster below kMinFeatureLevel.
-  bool is_supported() const { return !cluster() || cluster()->feature_level >= kMinFeatureLevel; }
+  // Returns the level of the data that a leader may write, and that each manager must know. It is the
+  // level in the cluster's row, unless the cluster uses kUnstatedLevel. Pre: cluster() exists.
+  uint32_t feature_level() const;
 
   // Encodes all tables. Equal tables give equal bytes.
   std::string snapshot() const;
@@ -102,6 +104,7 @@ class Tables {
 
   template <class T>
   void put_row(Ref<T> object) {
+    if (needs_level_check()) has_unstated_level_ = wire::needed_level(*object) >= kUnstatedLevel;
     add_to_indexes(*object);
     std::get<Rows<T>>(rows_)[object->id] = std::move(object);
   }
@@ -128,6 +131,7 @@ class Tables {
   void remove_from_indexes(const VolumeCopy& copy);
   template <class T>
   void commit(const Draft& staged, uint64_t index, WallTime at, std::vector<Event>& events);
+  bool needs_level_check() const;
   void raise_time_floor(WallTime at);
   void extend_state_hash(uint64_t index, const Change& change);
 
@@ -149,6 +153,7 @@ class Tables {
   std::map<NodeId, NodeUsage> node_usages_;  // of nodes on which tasks hold reservations
   uint64_t index_ = 0;
   uint64_t state_hash_ = 0;
+  bool has_unstated_level_ = false;  // A row has had a field of kUnstatedLevel.
 };
 
 }  // namespace es::state

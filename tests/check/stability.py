@@ -41,13 +41,13 @@ def number_of(key):
     return int(last) if last.isdigit() else None
 
 
-def permanent_owners(listed):
-    """PERMANENT, and all types that these contain."""
+def permanent_owners(listed, roots=PERMANENT):
+    """The roots, and all types that these contain."""
     descriptions = {}
     for key, description in listed.items():
         is_named = number_of(key) is not None and not key.startswith("variant<")
         descriptions.setdefault(owner_of(key), []).append(description.partition(" ")[2] if is_named else description)
-    owners = list(PERMANENT)
+    owners = list(roots)
     for owner in owners:  # grows with each type that a field has
         scope = owner.rpartition("::")[0]
         for name in re.findall(r"variant<\S*?\.\.\.>|[\w:]+(?:<\(\w+\)\d+>)?", " ".join(descriptions.get(owner, ()))):
@@ -61,6 +61,11 @@ def broken_promises(listed, retired, rows):
     for key, description in rows:
         if current.setdefault(key, description) != description:
             yield f"{key} is used twice: for `{current[key]}` and for `{description}`"
+    replicated = permanent_owners(listed, ("state::Change",))
+    for key, description in current.items():
+        is_field = number_of(key) is not None and not key.startswith("variant<") and '"' not in description.partition(" = ")[0]
+        if is_field and key not in listed and owner_of(key) in replicated and " since " not in description:
+            yield f"{key} would halt each older manager; mark it with since(), as core/model/feature_level.h says"
     permanent = permanent_owners(listed)
     for key, description in listed.items():
         if key not in current and owner_of(key) in permanent:

@@ -30,9 +30,9 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
     earlier->request.request = ticket.request.request;
     return;
   }
-  if (ticket.request.feature_level < kMinFeatureLevel)
-    return reply_to_join(step, ticket, kUnsupportedNode);
-  if (*role == NodeRole::kManager && ticket.request.feature_level < cluster->feature_level)
+  const uint32_t level =
+      actual_feature_level(ticket.request.feature_level, ticket.request.description.engine_version);
+  if (*role == NodeRole::kManager && level < replica_.tables().feature_level())
     return reply_to_join(step, ticket, kTooOldToJoin);
   ticket.node.id = NodeId::draw(step.prng);
   const bool is_candidate = *role == NodeRole::kManager && joins_as_candidate(replica_.tables());

@@ -22,10 +22,6 @@ Leader::Leader(Step& step, Replica& replica, NodeLiveness liveness, uint16_t gos
 }
 
 void Leader::register_node(Step& step, NodeId from, const wire::Register& registration) {
-  if (registration.feature_level < kMinFeatureLevel) {
-    return step.log("leader").warn("refusing the session of a node",
-                                   {{"node", from}, {"reason", kUnsupportedNode}});
-  }
   registrar_.register_node(from, registration);
   const auto node = replica_.tables().node(from);
   if (!node) return;

@@ -46,12 +46,13 @@ bool ManagerReconciler::is_ready(const Node& node) const {
 // The best one is last. A board with little memory is the first to fail under a large state.
 ManagerReconciler::Nodes ManagerReconciler::ready_candidates(const state::Draft& draft) const {
   if (draft.cluster()->spec.auto_lock) return {};
+  const uint32_t level = draft.base().feature_level();
   Nodes nodes = draft.nodes();
   std::erase_if(nodes, [&](const auto& node) {
     return node->spec.role == NodeRole::kManager || node->manager ||
            !is_manager_candidate(node->spec.labels) || !is_ready(*node) ||
            node->description.board.disk_fault != DiskFault::kNone ||
-           node->feature_level < draft.cluster()->feature_level;
+           actual_feature_level(*node) < level;
   });
   std::ranges::sort(nodes, {}, [](const auto& node) {
     return std::pair(node->description.resources.memory_bytes, node->id);

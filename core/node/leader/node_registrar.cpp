@@ -5,6 +5,7 @@
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/survivors.h"
+#include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
 
 namespace es::node {
@@ -133,6 +134,7 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
           "manager gets a new Raft ID",
           {{"node", id}, {"raft_id", node.manager->raft_id}, {"reason", "it has lost its store"}});
     }
+    if (node.feature_level > known->feature_level) orchestrator::note_upgraded(draft, *known);
     draft.put(std::move(node));
     auto done = [this, from = id, kept = std::move(registration)](Step&, const Status& written) {
       if (!written.ok()) registrations_.try_emplace(from, kept);

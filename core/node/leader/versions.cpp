@@ -14,9 +14,8 @@ namespace {
 // Returns the manager with the lowest feature level; null: there is none.
 state::Ref<Node> oldest_manager(const state::Draft& draft) {
   const auto managers = draft.managers();
-  const auto oldest = std::min_element(
-      managers.begin(), managers.end(),
-      [](const auto& a, const auto& b) { return a->feature_level < b->feature_level; });
+  const auto oldest = std::ranges::min_element(
+      managers, {}, [](const state::Ref<Node>& one) { return actual_feature_level(*one); });
   return oldest == managers.end() ? nullptr : *oldest;
 }
 
@@ -38,7 +37,11 @@ uint32_t level_of(const orchestrator::Command& command) {
     else
       return kMinFeatureLevel;
   };
-  return std::max(wire::needed_level(command), std::visit(level_of_tasks, command));
+  uint32_t level = wire::needed_level(command);
+  // Each deploy has fields of the unstated level. They only add checks, so it works without them.
+  if (level == kUnstatedLevel && wire::encode_for(kMinFeatureLevel, command).ok())
+    level = kMinFeatureLevel;
+  return std::max(level, std::visit(level_of_tasks, command));
 }
 
 }  // namespace
@@ -47,15 +50,15 @@ std::optional<Error> version_error(const state::Tables& tables, uint32_t own_lev
                                    const orchestrator::Command& command) {
   const auto cluster = tables.cluster();
   if (!cluster) return std::nullopt;
+  const uint32_t level = tables.feature_level();
   if (const auto* update = std::get_if<orchestrator::UpdateNode>(&command);
       update != nullptr && update->spec.role == NodeRole::kManager) {
     const auto node = tables.node(update->id);
-    if (node && node->feature_level < cluster->feature_level)
+    if (node && actual_feature_level(*node) < level)
       return needs_update(*node, "before you promote it");
   }
   // A program on trial knows more commands than its level allows.
-  if (cluster->feature_level >= std::max(own_level, kFeatureLevel) ||
-      level_of(command) <= cluster->feature_level)
+  if (level >= std::max(own_level, kFeatureLevel) || level_of(command) <= level)
     return std::nullopt;
   const auto oldest = oldest_manager(state::Draft(tables));
   if (!oldest) return std::nullopt;
@@ -70,7 +73,9 @@ void raise_feature_level(state::Draft& draft, uint32_t own_level) {
   const auto oldest = oldest_manager(draft);
   if (!oldest) return;
   const uint32_t level = oldest->feature_level;
-  if (level <= before->feature_level || orchestrator::holds_feature_level(draft, level)) return;
+  if (level <= before->feature_level || level == kUnstatedLevel ||
+      orchestrator::holds_feature_level(draft, level))
+    return;
   Cluster cluster = *before;
   cluster.feature_level = level;
   draft.put(std::move(cluster));

@@ -81,6 +81,15 @@ Result<raft::Restored> restored_from(const ports::Loaded& loaded) {
   return restored;
 }
 
+// On trial at the first level, a manager may still find fields of the unstated one in its log.
+uint32_t readable_level(const ReplicaBounds& bounds) {
+  return std::max(bounds.feature_level, kUnstatedLevel);
+}
+
+bool is_too_old(const state::Tables& tables) {
+  return tables.cluster() && tables.cluster()->feature_level < kMinFeatureLevel;
+}
+
 ports::StoredSnapshot stored(const raft::Snapshot& snapshot) {
   return {snapshot.meta.index, snapshot.meta.term, wire::encode(snapshot.meta.config),
           snapshot.data};
@@ -110,7 +119,7 @@ Result<std::unique_ptr<Replica>> Replica::start(uint64_t raft_id, uint64_t seed,
     ES_CHECK(replica->restore_tables(state_bytes));
     if (replica->halted_) return replica;
     // An entry after the snapshot may have raised the level.
-    if (!replica->tables_.is_supported()) ES_CHECK(tables_on(loaded));
+    if (is_too_old(replica->tables_)) ES_CHECK(tables_on(loaded));
     replica->state_hashes_.record(replica->tables_);
     replica->applied_ = index;
     replica->snapshot_bytes_ = state_bytes.size();
@@ -145,8 +154,10 @@ Result<state::Tables> Replica::tables_on(const ports::Loaded& loaded) {
     if (entry.index <= tables.index()) return corrupt("the log does not follow its snapshot");
     static_cast<void>(tables.apply(entry.index, change));  // its client got any refusal
   }
-  if (!tables.is_supported()) return unsupported_data();
-  return tables;
+  if (!is_too_old(tables)) return tables;
+  return unsupported(
+      "this data is from a version of edgeswarm that was never released and is not supported; "
+      "move it away, and create or join a cluster again");
 }
 
 ports::Batch Replica::only_member_batch(uint64_t raft_id, const state::Tables& tables,
@@ -171,7 +182,7 @@ ports::Batch Replica::only_member_batch(uint64_t raft_id, const state::Tables& t
 }
 
 Result<raft::Index> Replica::propose(const state::Change& change) {
-  auto bytes = wire::encode_for(tables_.cluster()->feature_level, change);
+  auto bytes = wire::encode_for(tables_.feature_level(), change);
   if (!bytes.ok()) return invalid(bytes.error().message);
   if (bytes->size() > kMaxEntryBytes)
     return invalid("a change of " + std::to_string(bytes->size()) +
@@ -362,7 +373,7 @@ void Replica::persist(raft::Persist batch, WriteQueue& writes) {
 
 // Errors: kCorrupt. Data from a newer version is not an error: this replica is halted then.
 Status Replica::restore_tables(std::string_view snapshot) {
-  const Status restored = tables_.restore(snapshot, bounds_.feature_level);
+  const Status restored = tables_.restore(snapshot, readable_level(bounds_));
   if (restored.ok() || restored.error().code != Errc::kUnsupported) return restored;
   halt_outdated();
   return {};
@@ -376,7 +387,7 @@ void Replica::halt_outdated() {
 // Returns false if this version cannot read the entry.
 bool Replica::apply(const raft::Entry& entry, ReplicaOutput& out) {
   if (entry.type == raft::EntryType::kData) {
-    auto change = state::read_change(entry.data, bounds_.feature_level);
+    auto change = state::read_change(entry.data, readable_level(bounds_));
     if (!change.ok() && change.error().code == Errc::kUnsupported) {
       halt_outdated();
       return false;

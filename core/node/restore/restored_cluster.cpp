@@ -64,7 +64,6 @@ WallTime restore_time(const Cluster& cluster, WallTime wall, uint64_t noise) {
 
 Result<ports::Batch> restored_manager_batch(state::Tables tables, es::Node self,
                                             wire::Membership membership, WallTime restored_at) {
-  if (!tables.is_supported()) return unsupported_data();
   for (const NodeId id : tables.managers()) add_removed(membership.former_managers, id);
   state::Draft draft(tables);
   const state::Ref<es::Node> manager = replace_managers(draft, std::move(self), restored_at);

@@ -224,6 +224,8 @@ struct RestoreVolume {
 // After a restore: the board that has joined under the name of a lost node gets that name and its
 // labels. The result's ID is that of its node. Errors: kNotFound if there is no such board.
 struct ReplaceLostNode {
+  static constexpr uint32_t kSince = 12;
+
   NodeId lost;
   std::string name;  // these two are those of the backup
   Labels labels;

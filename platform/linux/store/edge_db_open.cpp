@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/model/feature_level.h"
 #include "platform/linux/store/edge_db.h"
 #include "platform/linux/store/snapshot_file.h"
 
@@ -11,15 +10,11 @@ namespace es::store {
 namespace {
 
 constexpr const char* kCorruptionReportFile = "rot";
-constexpr const char* kFormat1File = "edge.db";
 
 }  // namespace
 
 Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aead,
                                              const Geometry& geometry, ports::Loaded& loaded) {
-  // Format 1 has none of our files, so it would look like an empty or a damaged store.
-  ES_TRY(const bool is_format1, disk.exists(kFormat1File));
-  if (is_format1) return unsupported_data();
   std::unique_ptr<EdgeDb> edge(new EdgeDb(disk, aead, geometry));
   ES_TRY(const bool was_created, disk.exists(kCreatedMarkerFile));
   if (!was_created) {

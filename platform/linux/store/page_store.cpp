@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/model/feature_level.h"
 #include "core/wire/codec.h"
 #include "platform/linux/store/page_delta.h"
 
@@ -49,7 +48,6 @@ Status PageStore::erase() {
 
 Status PageStore::recover(CorruptionReport& corruption) {
   ES_TRY(const NewestSuperblock newest, read_superblock(disk_, data_key_));
-  if (!newest.superblock.is_log_patterned) return unsupported_data();
   generation_ = newest.superblock.generation;
   intact_superblock_ = newest.copy;
   summary_ = newest.superblock.summary;

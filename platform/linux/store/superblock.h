@@ -35,8 +35,8 @@ struct Superblock {
   CommitSummary summary;
   uint32_t alignment_bytes = 0;  // of this epoch's records
   uint64_t log_bytes = 0;        // the log has at least this size; 0: the epoch has no records
-  // The log's unused bytes are kUnusedByte. A store without this mark is from before
-  // kMinFeatureLevel, and is refused.
+  // The log's unused bytes are kUnusedByte. A program to which a failed trial returns refuses a
+  // store without this mark.
   bool is_log_patterned = false;
 
   static constexpr auto kFields = field_list(

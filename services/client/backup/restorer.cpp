@@ -52,7 +52,7 @@ std::string identity_of(const BackupReader& file) {
 Result<std::string> state_with_identity(state::Tables tables, const BackupReader& file) {
   state::Draft draft(tables);
   Cluster cluster = *tables.cluster();
-  cluster.feature_level = kFeatureLevel;  // as the restore does; a lower one lacks the field
+  cluster.feature_level = kFeatureLevel;  // The daemon refuses a client of a lower level.
   cluster.restored_from = identity_of(file);
   draft.put(std::move(cluster));
   const state::Change change{{}, tables.cluster()->time_floor, draft.take_actions()};
@@ -79,6 +79,17 @@ Status check_clock(EngineClient engine, WallTime backup_time) {
                       text(backup_time) +
                       ", and some programs delete data from the future; set the clock there with "
                       "`sudo date -s 'YYYY-MM-DD HH:MM'`, or add --ignore-clock if it is right");
+}
+
+// An earlier daemon would take the state, and then fail at the first volume.
+Status check_daemon_version(EngineClient engine) {
+  ES_TRY(const Json info, engine.get("/info"));
+  const std::string version = text_at(info, "/ServerVersion");
+  if (!is_older_version(version, kFirstUnstatedVersion)) return {};
+  return precondition("the board's edgeswarm " + version +
+                      " is older than this client, and the board is unchanged; install this "
+                      "client's package on it, or copy the backup to the board and run `sudo "
+                      "edgeswarm restore` there");
 }
 
 Result<bool> is_locked(EngineClient engine) {
@@ -481,6 +492,7 @@ Status Restorer::run() {
 }  // namespace
 
 Status check_board(const std::string& endpoint) {
+  ES_CHECK(check_daemon_version(EngineClient(endpoint)));
   ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
   if (!is_board_locked) ES_CHECK(earlier_restore(EngineClient(endpoint)));
   return {};

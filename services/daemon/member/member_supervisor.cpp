@@ -8,6 +8,7 @@
 #include "services/daemon/membership/network_address.h"
 #include "services/daemon/membership/new_membership.h"
 #include "services/daemon/upgrade/successor.h"
+#include "services/shared/upgrade/program_files.h"
 
 namespace es::daemon {
 
@@ -17,11 +18,18 @@ namespace {
 // address goes unnoticed for this long.
 constexpr Duration kHostPollInterval = seconds(10);
 
+// A supervisor of kUnstatedLevel passes the level that it states, so its file must tell the truth.
+uint32_t own_feature_level(const config::Settings& settings) {
+  const uint32_t level = trial_feature_level().value_or(kFeatureLevel);
+  if (level != kMinFeatureLevel) return level;
+  return upgrade::ProgramFiles(settings.data_dir).replaced_feature_level().value_or(level);
+}
+
 MemberOptions options_for(const Resources& resources, const wire::Membership& membership) {
   MemberOptions options;
   options.listen = listen_address(resources.settings, membership.listen);
   options.node.gossip_port = resources.settings.gossip_port;
-  options.node.bounds.feature_level = trial_feature_level().value_or(kFeatureLevel);
+  options.node.bounds.feature_level = own_feature_level(resources.settings);
   options.node.description = resources.host.description();
   options.node.description.data_ip = data_ip_of(membership.data_path).value_or("");
   options.node.description.own_addresses = own_addresses();

@@ -132,6 +132,12 @@ Result<RestoredCluster> restore_cluster(const api::InitOptions& options,
   ES_CHECK(tables.restore(options.restored_state));
   const state::Ref<Cluster> cluster = tables.cluster();
   if (!cluster) return invalid("the backup contains no cluster");
+  // The client writes its own level into the state. An older one would stop halfway.
+  if (cluster->feature_level < kFeatureLevel)
+    return precondition(
+        "this client is older than the board's edgeswarm " + description.engine_version +
+        ", and the board is unchanged; install that version on this machine as you have installed "
+        "this one, or copy the backup to the board and run `sudo edgeswarm restore` there");
   std::vector<SocketAddress> addresses;
   for (const auto& [id, node] : tables.rows<Node>()) addresses.push_back(node->address);
 

@@ -29,7 +29,7 @@ struct RestoredCluster {
   std::vector<SocketAddress> addresses;  // of the nodes in the backup
 };
 // Makes this node the only manager of the cluster in options.restored_state. Errors: kInvalid,
-// kCorrupt, kUnsupported, kLimit; kIo if a port is taken.
+// kCorrupt, kUnsupported, kLimit; kPrecondition for an older client; kIo if a port is taken.
 Result<RestoredCluster> restore_cluster(const api::InitOptions& options,
                                         const config::Settings& settings,
                                         const NodeDescription& description);

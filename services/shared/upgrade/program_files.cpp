@@ -142,6 +142,13 @@ Status ProgramFiles::set_report(const UpgradeReport& report) {
   return std::exchange(record_.report, report) == report ? Status() : save();
 }
 
+std::optional<uint32_t> ProgramFiles::replaced_feature_level() const {
+  if (!record_.change) return std::nullopt;
+  const ProgramChange& change = *record_.change;
+  const std::string path = change.is_in_place ? change.target + kPrevious : change.installed;
+  return feature_level_of_program(os::read_file(path, kMaxProgramBytes).value_or(""));
+}
+
 void ProgramFiles::note_outcome(uint64_t order, const std::string& error) {
   record_.report.order = order;
   record_.report.state = error.empty() ? UpgradeState::kCompleted : UpgradeState::kFailed;

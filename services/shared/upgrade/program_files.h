@@ -33,6 +33,10 @@ class ProgramFiles {
   // Writes nothing if the record has this report.
   Status set_report(const UpgradeReport& report);
 
+  // Returns the feature level of the program that is being replaced; nothing if there is no change,
+  // or if that program cannot be read.
+  std::optional<uint32_t> replaced_feature_level() const;
+
   // Records that an order has ended; `error` is empty for a success.
   Status set_outcome(uint64_t order, const std::string& error, bool is_retryable = false,
                      UpgradeFault fault = UpgradeFault::kBroken);

@@ -62,15 +62,15 @@ std::weak_ordering compare_builds(std::string_view version, std::optional<WallTi
 
 std::optional<uint32_t> feature_level_of_program(std::string_view program) {
   // Volatile, so that the whole text is in this program's file, too.
-  static const char* const volatile own_text = "edgeswarm feature level: 11";
-  static_assert(kFeatureLevel == 11, "change the text above");
+  static const char* const volatile own_text = "edgeswarm feature level: 13";
+  static_assert(kFeatureLevel == 13, "change the text above");
   std::string_view marker = own_text;
   marker = marker.substr(0, marker.rfind(' ') + 1);
   const size_t at = program.find(marker);
   if (at == program.npos) return std::nullopt;
   const auto level = parse_count(cut_at(program.substr(at + marker.size(), 9), '\0').first);
   if (!level) return std::nullopt;
-  return static_cast<uint32_t>(*level);
+  return actual_feature_level(static_cast<uint32_t>(*level), version_of_program(program));
 }
 
 Result<Programs> programs_for(const bundle::Manifest& manifest, const Platform& node) {

@@ -218,19 +218,6 @@ TEST_CASE("a store without its log says so, and still has what was written first
   CHECK(open_on(disk, loaded).error().message == "edge.pages is gone");
 }
 
-TEST_CASE("a store of format 1 is refused, and stays as it is") {
-  for (Files files : {Files{}, Files{{kCreatedMarkerFile, "made"}}, crashed_sample().files}) {
-    files["edge.db"] = "SQLite format 3";
-    PowerDisk disk(files);
-    ports::Loaded loaded;
-    const auto store = open_on(disk, loaded);
-    REQUIRE_FALSE(store.ok());
-    CHECK(store.error().code == Errc::kUnsupported);
-    CHECK(store.error() == unsupported_data());
-    CHECK(disk.files == files);
-  }
-}
-
 TEST_CASE("a full queue refuses without harm") {
   TempDir dir;
   StoreOptions options;

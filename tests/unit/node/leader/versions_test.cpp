@@ -135,34 +135,6 @@ TEST_CASE("a node with an older version can be a worker, but not a manager") {
         "node worker runs an older version of edgeswarm; update it before you promote it");
 }
 
-TEST_CASE("a node below the oldest supported level cannot join, not even as a worker") {
-  Cluster cluster(ClusterOptions{});
-  form(cluster, 1, 0);
-  Board& old = cluster.add("old", board_description(), NodeRole::kWorker, NodeAvailability::kActive,
-                           {}, "wrong");
-  REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
-  old.install(kMinFeatureLevel - 1);
-  old.join(0, cluster.tables()->cluster()->join_secrets.worker, NodeAvailability::kActive);
-  REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
-  CHECK(old.join_refusal() == kUnsupportedNode);
-}
-
-TEST_CASE("a member below the oldest supported level gets no session until it is updated") {
-  Cluster cluster(ClusterOptions{});
-  form(cluster, 1, 1);
-  Board& worker = cluster.board(1);
-  const auto runs_task = [&] { return !worker.runtime().running().empty(); };
-  install(cluster, worker, kMinFeatureLevel - 1);
-  ServiceSpec spec = service("app");
-  spec.mode.replicated = ReplicatedMode{1};
-  spec.task.own().placement.constraints = {"node.role==worker"};
-  REQUIRE(cluster.command(orchestrator::CreateService{spec}).ok());
-  CHECK_FALSE(cluster.run_until(seconds(30), runs_task));
-  CHECK(cluster.tables()->node(worker.id())->feature_level == kFeatureLevel);
-  install(cluster, worker, kFeatureLevel);
-  CHECK(cluster.run_until(seconds(30), runs_task));
-}
-
 TEST_CASE("a manager refuses tables below the oldest supported level") {
   es::Cluster old;
   old.id = ClusterId{{1, 1}};
@@ -172,7 +144,65 @@ TEST_CASE("a manager refuses tables below the oldest supported level") {
   loaded.hard_state = {1, 0};
   const auto started = node::Replica::start(1, 1, loaded);
   REQUIRE_FALSE(started.ok());
-  CHECK(started.error() == unsupported_data());
+  CHECK(started.error().code == Errc::kUnsupported);
+}
+
+TEST_CASE(
+    "a cluster of the first level uses the unstated one only if no manager is cut off by it") {
+  struct Manager {
+    uint32_t stated_level;
+    std::string_view version;
+  };
+  constexpr Manager kFirst{11, "0.1.0~20270103042532"};
+  constexpr Manager kSecond{11, "0.1.0~20270104223143"};
+  constexpr Manager kOnTrialAfterFirst{11, "0.2.0"};
+  constexpr Manager kOnTrialAfterSecond{12, "0.2.0"};
+  constexpr Manager kNew{kFeatureLevel, "0.2.0"};
+  struct Case {
+    const char* name;
+    std::vector<Manager> managers;
+    bool has_newer_field;
+    uint32_t level;
+  };
+  for (const Case& c : {
+           Case{"beside 0b7c5728", {kNew, kFirst, kFirst}, false, 11},
+           Case{"on trial after 0b7c5728", {kOnTrialAfterFirst}, false, 11},
+           Case{"the workers of 0b7c5728 still wait", {kNew, kNew, kNew}, false, 11},
+           Case{"beside both", {kNew, kFirst, kSecond}, false, 11},
+           Case{"beside d29bef3e", {kNew, kSecond, kSecond}, false, 12},
+           Case{"on trial after d29bef3e", {kOnTrialAfterSecond}, false, 12},
+           Case{"the workers of d29bef3e still wait", {kNew, kNew, kNew}, true, 12},
+       }) {
+    CAPTURE(c.name);
+    es::Cluster row;
+    row.id = ClusterId{{1, 1}};
+    row.feature_level = kMinFeatureLevel;
+    state::Change change{{}, {}, {row}};
+    for (const Manager& manager : c.managers) {
+      Node node;
+      node.id = NodeId{{2, change.actions.size()}};
+      node.spec.role = NodeRole::kManager;
+      node.feature_level = manager.stated_level;
+      node.description.engine_version = manager.version;
+      node.images.emplace_back().load_count = c.has_newer_field ? 1 : 0;
+      change.actions.emplace_back(node);
+    }
+    state::Tables tables;
+    REQUIRE_FALSE(tables.apply(1, change).refused);
+    CHECK(tables.feature_level() == c.level);
+    state::Tables restored;
+    REQUIRE(restored.restore(tables.snapshot()).ok());
+    CHECK(restored.feature_level() == c.level);
+
+    // The row is raised only to a level that each manager states for itself.
+    state::Draft draft(tables);
+    node::raise_feature_level(draft, kFeatureLevel);
+    const bool are_all_new = std::ranges::count(c.managers, kFeatureLevel,
+                                                &Manager::stated_level) == std::ssize(c.managers);
+    CHECK(draft.cluster()->feature_level == (are_all_new ? kFeatureLevel : kMinFeatureLevel));
+    CHECK(node::version_error(tables, kFeatureLevel, orchestrator::ReplaceLostNode{}).has_value() ==
+          (c.level == kMinFeatureLevel));
+  }
 }
 
 }  // namespace es::sim
