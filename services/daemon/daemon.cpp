@@ -4,6 +4,7 @@
 
 #include "core/identity/node_validation.h"
 #include "platform/linux/board/board.h"
+#include "services/daemon/upgrade/successor.h"
 
 namespace es::daemon {
 
@@ -80,7 +81,18 @@ Status Daemon::open_services(std::string_view unlock_key) {
   ES_CHECK(api_->open());
   watchdog_.emplace(loop, member_, *membership_, log.with_component("watchdog"));
   enrollment_.emplace(loop, settings_, member_, *membership_, log.with_component("enrollment"));
+  image_converter_.emplace(
+      loop, post_, images_->store(), [this] { return may_return_to_first_level(); },
+      log.with_component("images"));
   return {};
+}
+
+// A locked manager does not know the level of its cluster.
+bool Daemon::may_return_to_first_level() const {
+  if (trial_feature_level()) return true;
+  if (const Member* const member = member_.get())
+    return member->node().membership().feature_level <= kMinFeatureLevel;
+  return membership_->status().state != api::SwarmState::kInactive;
 }
 
 void Daemon::stop(std::function<void()> done) {

@@ -9,6 +9,7 @@
 #include "platform/linux/loop/mailbox.h"
 #include "services/daemon/api_server.h"
 #include "services/daemon/backup/backup_runner.h"
+#include "services/daemon/distribution/image_converter.h"
 #include "services/daemon/host/watchdog.h"
 #include "services/daemon/membership/enrollment.h"
 #include "services/daemon/membership/membership_steps.h"
@@ -42,6 +43,7 @@ class Daemon {
   };
 
   Status open_services(std::string_view unlock_key);
+  bool may_return_to_first_level() const;
 
   // Each one uses only those above it, except in calls from the loop. The loop does not run during
   // the destruction, and functions that are still in the mailbox are dropped.
@@ -65,6 +67,7 @@ class Daemon {
   std::optional<MembershipSteps> steps_;
   std::optional<Watchdog> watchdog_;
   std::optional<Enrollment> enrollment_;
+  std::optional<distribution::ImageConverter> image_converter_;
   std::optional<loop::Timer> disarm_timer_;
 };
 

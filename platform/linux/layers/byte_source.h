@@ -9,6 +9,7 @@
 
 #include "core/base/result.h"
 #include "platform/linux/crypto/sha256.h"
+#include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/file_handle.h"
 
 namespace es::layers {
@@ -81,6 +82,21 @@ class VerifiedSource final : public ByteSource {
   std::string digest_;
   Error mismatch_;
   std::optional<bool> matches_;  // known at the end
+};
+
+// Passes on its input until a cancellation. Both arguments outlive it.
+class CancellableSource final : public ByteSource {
+ public:
+  CancellableSource(ByteSource& from, const os::Cancellation& cancellation)
+      : from_(&from), cancellation_(&cancellation) {}
+  Result<std::string_view> next() override {
+    ES_CHECK(cancellation_->check());
+    return from_->next();
+  }
+
+ private:
+  ByteSource* from_;
+  const os::Cancellation* cancellation_;
 };
 
 // Reads to the end. Errors: kLimit if there are more than `max_bytes` bytes.

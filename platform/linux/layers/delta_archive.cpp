@@ -3,6 +3,7 @@
 #include "core/base/big_endian.h"
 #include "core/base/text.h"
 #include "core/model/image_reference.h"
+#include "platform/linux/layers/layer_conversion.h"
 #include "platform/linux/layers/layer_packer.h"
 #include "platform/linux/layers/rebuilt_layer.h"
 #include "platform/linux/layers/rooted_dir.h"
@@ -120,7 +121,14 @@ Result<PackedLayer> DeltaReader::stored_layer(const std::string& diff_id) const 
 }
 
 Result<PackedLayer> DeltaReader::rebuild_layer(const std::string& diff_id) {
-  if (!index_ && !base_.empty()) index_ = store_.chunk_index(base_);
+  if (!index_ && !base_.empty()) {
+    // Only packs are in the index, and a bundle may follow its board's upgrade at once.
+    for (const std::string& one : base_) {
+      const Status packed = pack_object_layer(store_, one, limits_.layer, os::Cancellation());
+      if (!packed.ok() && packed.error().code != Errc::kCorrupt) return packed.error();
+    }
+    index_ = store_.chunk_index(base_);
+  }
   ES_TRY(auto files, store_.begin_layer());
   DeltaLayer tar(records_, index_);
   ES_TRY(PackedLayer layer, pack_blob(tar, store_, std::move(files), limits_.layer));

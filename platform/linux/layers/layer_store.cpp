@@ -25,28 +25,12 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
 constexpr std::string_view kRecipeSuffix = ".recipe";
-constexpr size_t kLayerNameDigits = 20;       // 128 such names fit into the options of one mount
-constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
-
-// After a disk error, assumes that the file exists.
-bool exists(const std::string& path) {
-  struct stat info{};
-  return lstat(path.c_str(), &info) == 0 || errno != ENOENT;
-}
-
-// Errors: kIo.
-Result<std::vector<std::string>> list_names(const std::string& directory) {
-  os::DirectoryReader reader(directory);
-  std::vector<std::string> names;
-  while (const dirent* entry = reader ? reader.next() : nullptr) names.emplace_back(entry->d_name);
-  if (!reader || errno != 0) return os::os_error("cannot read " + directory);
-  return names;
-}
+constexpr size_t kLayerNameDigits = 20;  // 128 such names fit into the options of one mount
 
 // Removes everything in the directory for whose name `keep` returns false.
 Status remove_except(const std::string& directory,
                      const std::function<bool(const std::string&)>& keep) {
-  ES_TRY(const std::vector<std::string> names, list_names(directory));
+  ES_TRY(const std::vector<std::string> names, os::list_names(directory));
   for (const std::string& name : names) {
     if (!keep(name)) ES_CHECK(os::remove_tree(directory + "/" + name));
   }
@@ -106,28 +90,26 @@ Status verify_files(Recipe& recipe, PackReader& packs, const os::Cancellation& c
 
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
-  // The garbage collection would delete such layers, and with them the images that users have loaded.
-  for (const std::string& name : list_names(store.dir_ + "/recipes").value_or({})) {
-    if (!is_digest(std::string(kAlgorithm) + name)) continue;
-    return Error{Errc::kUnsupported,
-                 "the images in " + store.dir_ +
-                     " are from a version of edgeswarm that was never released and is not "
-                     "supported; save the loaded ones with that version, stop the tasks of this "
-                     "node, and move the directory away"};
-  }
-  for (const char* name :
-       {"/layers", "/packs", "/mnt", "/recipes", "/temporary", "/blobs/sha256"}) {
+  // A store of feature level 11 must open on a full disk, too. begin_layer() tries these again.
+  (void)store.make_pack_directories();
+  for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"})
     ES_CHECK(os::make_directories(store.dir_ + name, 0700));
-  }
   ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
   // An earlier daemon may have ended while it mounted an image.
-  for (const std::string& name : list_names(store.dir_ + "/mnt").value_or({}))
+  for (const std::string& name : os::list_names(store.dir_ + "/mnt").value_or({}))
     umount2((store.dir_ + "/mnt/" + name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   return store;
 }
 
+Status LayerStore::make_pack_directories() const {
+  ES_CHECK(object_layers().adopt());
+  ES_CHECK(os::make_directories(dir_ + "/mnt", 0700));
+  return os::make_directories(packs_dir(), 0700);
+}
+
 // The layer is registered before its pack exists, so that the garbage collection never takes that.
 Result<std::shared_ptr<NewLayer>> LayerStore::begin_layer() const {
+  if (!os::exists(packs_dir())) ES_CHECK(make_pack_directories());
   const auto layer = std::make_shared<NewLayer>();
   const auto path = [&] { return packs_dir() + "/" + pack_name(layer->pack); };
   do {
@@ -156,7 +138,18 @@ std::string LayerStore::layer_name(std::string_view diff_id) {
   return std::string(diff_id.substr(kAlgorithm.size(), kLayerNameDigits));
 }
 
-bool LayerStore::has_layer(std::string_view diff_id) const { return exists(recipe_path(diff_id)); }
+bool LayerStore::has_recipe(std::string_view diff_id) const {
+  return os::may_exist(recipe_path(diff_id));
+}
+
+// The objects are asked for first, because a conversion adds the recipe before it removes them.
+bool LayerStore::has_layer(std::string_view diff_id) const {
+  return object_layers().has_layer(diff_id) || has_recipe(diff_id);
+}
+
+bool LayerStore::has_only_objects(std::string_view diff_id) const {
+  return !has_recipe(diff_id) && object_layers().has_layer(diff_id);
+}
 
 bool LayerStore::has_intact_layer(const std::string& diff_id) const {
   return !damaged_layers().contains(diff_id) && layer_summary(diff_id).ok();
@@ -166,6 +159,10 @@ Status LayerStore::add_layer(const PackedLayer& layer) {
   if (!layer.files && !has_layer(layer.diff_id))
     return not_found("the layer " + layer.diff_id.substr(7, 12) + " was removed during the load");
   if (!layer.files || has_intact_layer(layer.diff_id)) return {};
+  if (has_only_objects(layer.diff_id)) {
+    ES_CHECK(add_converted_layer(layer));
+    return object_layers().retire(layer.diff_id);
+  }
   NewLayer& files = *layer.files;
   const std::string recipe = recipe_path(layer.diff_id);
   const std::string directory = layers_dir() + "/" + layer_name(layer.diff_id);
@@ -175,7 +172,7 @@ Status LayerStore::add_layer(const PackedLayer& layer) {
     if (errno != ENOENT) return os::os_error("cannot create " + replaced);
     ES_CHECK(os::remove_tree(directory));  // an interrupted removal may have left a part
   }
-  if (exists(files.directory) && !exists(directory))
+  if (os::may_exist(files.directory) && !os::may_exist(directory))
     ES_CHECK(os::rename_durably(files.directory, directory));
   files.pack_path.clear();  // the recipe may have its name even after an error
   ES_CHECK(os::rename_durably(files.recipe_path, recipe));
@@ -184,24 +181,45 @@ Status LayerStore::add_layer(const PackedLayer& layer) {
   return {};
 }
 
+Status LayerStore::add_converted_layer(const PackedLayer& layer) const {
+  const std::lock_guard conversion_lock(shared_->conversion_mutex);
+  if (has_recipe(layer.diff_id)) return {};
+  NewLayer& files = *layer.files;
+  ES_CHECK(object_layers().stage(layer.diff_id, files.directory));
+  files.pack_path.clear();  // The recipe may have its name even after an error.
+  ES_CHECK(os::rename_durably(files.recipe_path, recipe_path(layer.diff_id)));
+  const std::lock_guard lock(shared_->mutex);
+  shared_->damaged.erase(layer.diff_id);
+  return {};
+}
+
 Result<RecipeSummary> LayerStore::layer_summary(std::string_view diff_id) const {
+  const auto lock = object_layers().lock_directories();
+  if (has_only_objects(diff_id)) return object_layers().summary_of(diff_id);
   ES_TRY(const Recipe recipe, Recipe::open(recipe_path(diff_id)));
   return recipe.summary();
 }
 
-Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
+Result<std::unique_ptr<TarSteps>> LayerStore::layer_steps(std::string_view diff_id) const {
+  const auto lock = object_layers().lock_directories();
+  if (has_only_objects(diff_id)) return object_layers().steps_of(diff_id);
   ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
-  return std::make_unique<LayerArchive>(TarSplitReader(std::move(recipe), packs_dir()));
+  return {std::make_unique<TarSplitReader>(std::move(recipe), packs_dir())};
+}
+
+Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
+  ES_TRY(auto steps, layer_steps(diff_id));
+  return std::make_unique<LayerArchive>(std::move(steps));
 }
 
 Result<std::unique_ptr<SegmentReader>> LayerStore::layer_segments(std::string_view diff_id) const {
-  ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
-  return std::make_unique<SegmentReader>(TarSplitReader(std::move(recipe), packs_dir()), true);
+  ES_TRY(auto steps, layer_steps(diff_id));
+  return std::make_unique<SegmentReader>(std::move(steps), true);
 }
 
 std::vector<std::string> LayerStore::list_layers() const {
   std::set<std::tuple<int64_t, int64_t, std::string>, std::greater<>> by_time;
-  for (const std::string& name : list_names(dir_ + "/recipes").value_or({})) {
+  for (const std::string& name : os::list_names(dir_ + "/recipes").value_or({})) {
     const std::string diff_id = diff_id_of_recipe(name);
     struct stat info{};
     if (!diff_id.empty() && stat(recipe_path(diff_id).c_str(), &info) == 0)
@@ -209,6 +227,9 @@ std::vector<std::string> LayerStore::list_layers() const {
   }
   std::vector<std::string> diff_ids;
   for (const auto& one : by_time) diff_ids.push_back(std::get<std::string>(one));
+  for (const std::string& diff_id : object_layers().list_layers()) {
+    if (has_only_objects(diff_id)) diff_ids.push_back(diff_id);
+  }
   return diff_ids;
 }
 
@@ -233,8 +254,27 @@ std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
   return index;
 }
 
+// Objects have no checksums.
+Status LayerStore::verify_digest(const std::string& diff_id,
+                                 const os::Cancellation& cancellation) const {
+  ES_TRY(auto archive, layer_archive(diff_id));
+  VerifiedSource verified(
+      std::move(archive), diff_id,
+      corrupt("the layer " + diff_id.substr(7, 12) + " does not match its digest"));
+  CancellableSource source(verified, cancellation);
+  Status read = skip_all(source);
+  if (!has_only_objects(diff_id)) return not_found("the layer was removed or replaced meanwhile");
+  const std::lock_guard lock(shared_->mutex);
+  if (read.ok())
+    shared_->damaged.erase(diff_id);
+  else if (read.error().code == Errc::kCorrupt)
+    shared_->damaged.try_emplace(diff_id);
+  return read;
+}
+
 Status LayerStore::verify_layer(const std::string& diff_id,
                                 const os::Cancellation& cancellation) const {
+  if (has_only_objects(diff_id)) return verify_digest(diff_id, cancellation);
   auto recipe = Recipe::open(recipe_path(diff_id));
   PackReader packs(packs_dir());
   std::set<uint32_t> damaged_extents;
@@ -269,14 +309,16 @@ bool LayerStore::can_mount_packs() const {
 
 Result<LowerLayers> LayerStore::mount_layers(const std::vector<std::string>& diff_ids) const {
   LowerLayers lower;
+  lower.lock = object_layers().lock_directories();
   for (const std::string& diff_id : diff_ids) {
-    if (!exists(layers_dir() + "/" + layer_name(diff_id))) {
+    if (!os::may_exist(layers_dir() + "/" + layer_name(diff_id))) {
       ES_TRY(const RecipeSummary layer, layer_summary(diff_id));
       if (can_mount_packs() && mount_packs(layer, lower).ok()) continue;
       // An update of the kernel may have taken the modules, or only the tables may be damaged.
       ES_CHECK(unpack_layer(diff_id));
     }
     lower.trees.push_back(layer_name(diff_id));
+    object_layers().add_objects(diff_id, lower);
   }
   return lower;
 }
@@ -296,6 +338,7 @@ Status LayerStore::mount_packs(const RecipeSummary& layer, LowerLayers& lower) c
 }
 
 Status LayerStore::unpack_layer(const std::string& diff_id) const {
+  if (os::may_exist(layers_dir() + "/" + layer_name(diff_id))) return {};
   ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
   ES_TRY(const auto archive, layer_archive(diff_id));
   TarReader tar(*archive);
@@ -337,14 +380,15 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
   ES_CHECK(remove_except(dir_ + "/blobs/sha256", [&](const std::string& name) {
     return blob_digests.contains(std::string(kAlgorithm) + name);
   }));
-  ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMaxMountsBytes));
+  ES_TRY(const std::string mounts, read_mounts());
+  ES_CHECK(object_layers().keep_only(diff_ids, mounts));
   const auto is_mounted = [&](const std::string& lower) {
     return mounts.find(lower) != mounts.npos;
   };
   bool has_removed = false;
   ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
     const std::string diff_id = diff_id_of_recipe(name);
-    if (diff_ids.contains(diff_id)) return true;
+    if (diff_ids.contains(diff_id) || ObjectLayers::owns_recipe(name)) return true;
     const auto recipe = Recipe::open(dir_ + "/recipes/" + name);
     if (recipe.ok() && (is_mounted(lower_path(recipe->summary().pack, kTreeLayer)) ||
                         (!diff_id.empty() && is_mounted(layer_name(diff_id)))))
@@ -372,6 +416,7 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
 // The order matters to ContentWriter: the recipes have been removed before the extents of the new
 // layers are read.
 Status LayerStore::collect_packs() {
+  if (!os::may_exist(packs_dir())) return {};
   PackCollector collector(packs_dir());
   std::vector<std::shared_ptr<NewLayer>> new_layers;
   {
@@ -381,9 +426,10 @@ Status LayerStore::collect_packs() {
     }
   }
   for (const auto& layer : new_layers) collector.keep_pack(layer->pack);
-  ES_TRY(const std::vector<std::string> names, list_names(dir_ + "/recipes"));
+  ES_TRY(const std::vector<std::string> names, os::list_names(dir_ + "/recipes"));
   std::map<std::string, RecipeSummary> layers;  // by the path of the recipe
   for (const std::string& name : names) {
+    if (ObjectLayers::owns_recipe(name)) continue;
     const std::string path = dir_ + "/recipes/" + name;
     const auto recipe = Recipe::open(path);
     // Nothing says which packs such a layer needs, and the next read may succeed. So all packs stay

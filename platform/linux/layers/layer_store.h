@@ -11,6 +11,7 @@
 //   temporary/                   unfinished files; emptied at the start
 //
 // A layer exists once its recipe has its final name, which it gets after all its files are synced.
+// The store also serves the layers of feature level 11 that are not converted yet (object_layers.h).
 // The constant functions may be called from any thread; the others from one thread at a time.
 
 #include <cstdint>
@@ -25,6 +26,7 @@
 #include "core/base/result.h"
 #include "platform/linux/layers/chunk_index.h"
 #include "platform/linux/layers/new_layer.h"
+#include "platform/linux/layers/object_layers.h"
 #include "platform/linux/layers/overlay.h"
 #include "platform/linux/layers/segment_reader.h"
 #include "platform/linux/os/cancellation.h"
@@ -33,7 +35,7 @@ namespace es::layers {
 
 class LayerStore {
  public:
-  // Errors: kIo; kUnsupported, without a change, for the layers of a version before 0.1.0.
+  // Errors: kIo.
   static Result<LayerStore> open(std::string dir);
   // Does not touch the directory, which may be on a read-only disk.
   static LayerStore for_reading(std::string dir) { return LayerStore(std::move(dir)); }
@@ -45,14 +47,20 @@ class LayerStore {
   // Takes the files of a synced layer, unless the store has it, and it is not damaged. Errors: kIo;
   // kNotFound if `layer` has no files (delta_archive.h), and is no longer stored.
   Status add_layer(const PackedLayer& layer);
+  // Like add_layer(), for a layer of objects. Its old form stays in use until ObjectLayers::retire().
+  Status add_converted_layer(const PackedLayer& layer) const;
+  const ObjectLayers& object_layers() const { return *object_layers_; }
 
   // Also true for a damaged layer, because most of it may work.
   bool has_layer(std::string_view diff_id) const;
+  // False for a layer that has only its objects.
+  bool has_recipe(std::string_view diff_id) const;
   bool has_intact_layer(const std::string& diff_id) const;
-  // The diff IDs of all layers, the newest first.
+  // The diff IDs of all layers, the newest first, and those without a recipe last.
   std::vector<std::string> list_layers() const;
-  // Errors of these three: kNotFound, kCorrupt, kIo.
+  // Errors of these four: kNotFound, kCorrupt, kIo.
   Result<RecipeSummary> layer_summary(std::string_view diff_id) const;
+  Result<std::unique_ptr<TarSteps>> layer_steps(std::string_view diff_id) const;
   Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
   Result<std::unique_ptr<SegmentReader>> layer_segments(std::string_view diff_id) const;
   // Returns an index of all chunks that are not known to be damaged; never null. Callers share an index that is
@@ -74,6 +82,8 @@ class LayerStore {
   // the packs of a layer, this writes its plain directory, which takes long. Call it from one thread
   // at a time. Errors: kNotFound, kCorrupt, kLimit, kIo.
   Result<LowerLayers> mount_layers(const std::vector<std::string>& diff_ids) const;
+  // Writes the plain directory of a layer, unless it has one. Errors: as for mount_layers().
+  Status unpack_layer(const std::string& diff_id) const;
 
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
@@ -95,10 +105,13 @@ class LayerStore {
   std::string blob_path(std::string_view digest) const;
   std::string recipe_path(std::string_view diff_id) const;
   Status mount_packs(const RecipeSummary& layer, LowerLayers& lower) const;
-  Status unpack_layer(const std::string& diff_id) const;
+  Status make_pack_directories() const;
+  bool has_only_objects(std::string_view diff_id) const;
+  Status verify_digest(const std::string& diff_id, const os::Cancellation& cancellation) const;
   Status collect_packs();
 
   struct SharedState {
+    std::mutex conversion_mutex;
     std::mutex index_mutex;
     std::weak_ptr<const ChunkIndex> index;
     std::mutex mutex;  // of the next two
@@ -110,6 +123,7 @@ class LayerStore {
 
   std::string dir_;
   std::shared_ptr<SharedState> shared_ = std::make_shared<SharedState>();
+  std::shared_ptr<ObjectLayers> object_layers_ = std::make_shared<ObjectLayers>(dir_);
 };
 
 }  // namespace es::layers

@@ -103,6 +103,11 @@ bool has_only(const std::string& upper, const std::string& path,
 
 }  // namespace
 
+Result<std::string> read_mounts() {
+  constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
+  return os::read_file("/proc/self/mounts", kMaxMountsBytes);
+}
+
 Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
   ES_CHECK(os::make_directories(dir, 0711));
   return Overlay(std::move(dir), std::move(layers_dir));

@@ -6,6 +6,7 @@
 // event loop.
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,7 +23,11 @@ struct LowerLayers {
   std::vector<std::string> trees;           // lowest first
   std::set<std::string> objects = {};       // the directories into which stubs redirect
   std::map<PackId, PackMount> mounts = {};  // they can go once the overlay is mounted
+  std::shared_ptr<void> lock = {};          // It keeps the plain directories in their places.
 };
+
+// Returns the text of /proc/self/mounts, which names the lower layers of each overlay. Errors: kIo.
+Result<std::string> read_mounts();
 
 class Overlay {
  public:

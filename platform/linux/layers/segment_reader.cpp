@@ -9,14 +9,14 @@ namespace {
 constexpr uint64_t kMaxSegments = kMaxArchiveBytes / kSegmentBytes + 1;
 
 struct FileRange {
-  TarSplitReader::Step step;
+  TarSteps::Step step;
   uint64_t file_offset = 0;
   size_t segment_offset = 0;
   size_t size = 0;
 };
 
 // Where the border for the archive's offset `border` lies in a step that begins at `offset`.
-uint64_t border_in(const TarSplitReader::Step& step, uint64_t offset, uint64_t border) {
+uint64_t border_in(const TarSteps::Step& step, uint64_t offset, uint64_t border) {
   const uint64_t unit = step.is_file ? kFileChunkBytes : 1;
   return border <= offset ? 0 : std::min((border - offset + unit - 1) / unit * unit, step.size);
 }
@@ -27,7 +27,7 @@ uint64_t border_in(const TarSplitReader::Step& step, uint64_t offset, uint64_t b
 // when its bytes are there.
 Result<Segment> SegmentReader::read(uint64_t number) {
   auto segment = assemble(std::min(number, kMaxSegments));
-  steps_.release_buffers();
+  steps_->release_buffers();
   if (is_complete_ || (segment.ok() && !segment->is_last)) return segment;
   return unavailable("this part of the layer is not written yet");
 }
@@ -37,13 +37,13 @@ Result<Segment> SegmentReader::assemble(uint64_t number) {
   const uint64_t end = begin + kSegmentBytes;
   auto [position, offset] =
       checkpoints_[std::min(static_cast<size_t>(number), checkpoints_.size() - 1)];
-  steps_.seek(position);
+  steps_->seek(position);
   Segment segment;
   segment.bytes.reserve(kMaxFrameBytes);  // also for what encode_frame() appends
   std::vector<FileRange> ranges;
-  for (TarSplitReader::Step step; offset < end; offset += step.size) {
-    position = steps_.position();
-    ES_TRY(const bool has_step, steps_.next(step));
+  for (TarSteps::Step step; offset < end; offset += step.size) {
+    position = steps_->position();
+    ES_TRY(const bool has_step, steps_->next(step));
     segment.is_last = !has_step;
     if (!has_step) break;
     while (uint64_t{checkpoints_.size()} * kSegmentBytes < std::min(offset + step.size, end + 1))
@@ -56,18 +56,18 @@ Result<Segment> SegmentReader::assemble(uint64_t number) {
     if (step.is_file)
       ranges.push_back({step, from, at, size});
     else
-      ES_CHECK(steps_.read(step, from, &segment.bytes[at], size));
+      ES_CHECK(steps_->read(step, from, &segment.bytes[at], size));
   }
   if (segment.is_last && !is_complete_) return segment;
   // If the segment is not written yet, its last byte fails before all others are decompressed.
   if (!is_complete_ && !ranges.empty()) {
     char byte = 0;
     const FileRange& last = ranges.back();
-    ES_CHECK(steps_.read(last.step, last.file_offset + last.size - 1, &byte, 1));
+    ES_CHECK(steps_->read(last.step, last.file_offset + last.size - 1, &byte, 1));
   }
   for (const FileRange& range : ranges) {
-    ES_CHECK(steps_.read(range.step, range.file_offset, &segment.bytes[range.segment_offset],
-                         range.size));
+    ES_CHECK(steps_->read(range.step, range.file_offset, &segment.bytes[range.segment_offset],
+                          range.size));
     segment.add_chunks(range.segment_offset, range.segment_offset + range.size);
   }
   return segment;

@@ -3,6 +3,7 @@
 // descriptor, and 24 bytes for each segment that it has passed. Use it from one thread at a time.
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "platform/linux/layers/segment.h"
@@ -14,7 +15,7 @@ class SegmentReader {
  public:
   // Unless `is_complete`, another thread is writing the layer. The reader never learns that it has
   // been verified, so it never returns the last segment: open the complete layer for that.
-  SegmentReader(TarSplitReader steps, bool is_complete)
+  SegmentReader(std::unique_ptr<TarSteps> steps, bool is_complete)
       : steps_(std::move(steps)), is_complete_(is_complete) {}
 
   // A number after the last segment gives an empty segment with `is_last`. Errors: kCorrupt, kIo;
@@ -24,12 +25,12 @@ class SegmentReader {
  private:
   // A step of the tar-split metadata that begins at or before the start of a segment.
   struct Checkpoint {
-    TarSplitReader::Position position;
+    TarSteps::Position position;
     uint64_t offset = 0;  // in the archive
   };
   Result<Segment> assemble(uint64_t number);
 
-  TarSplitReader steps_;
+  std::unique_ptr<TarSteps> steps_;
   bool is_complete_;
   std::vector<Checkpoint> checkpoints_{Checkpoint{}};  // by segment number
 };

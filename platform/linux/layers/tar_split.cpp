@@ -18,7 +18,27 @@ constexpr uint64_t kMaxTarSplitBytes = 512 << 20;
 // This many zeros end the text of a step. Must exceed the 8 bytes that a new step costs.
 constexpr char kZeroRun[12] = {};
 
+void append_encoded_step(uint64_t flags, std::string_view text, uint64_t size, std::string& to) {
+  append_big_endian(flags | text.size(), 2, to);
+  append_big_endian(size, 6, to);
+  to += text;
+}
+
 }  // namespace
+
+void append_step(const TarSteps::Step& step, std::string& to) {
+  append_encoded_step(step.is_file ? kFileStep : 0, step.text, step.size, to);
+}
+
+Result<size_t> parse_step(std::string_view bytes, TarSteps::Step& step) {
+  const uint64_t first = read_big_endian(bytes.substr(0, 2));
+  const auto text_bytes = static_cast<size_t>(first % kFileStep);
+  if (bytes.size() < kStepHeaderBytes + text_bytes) return corrupt("a step of a layer is damaged");
+  step.is_file = first >= kFileStep;
+  step.size = read_big_endian(bytes.substr(2, 6));
+  step.text = bytes.substr(kStepHeaderBytes, text_bytes);
+  return kStepHeaderBytes + text_bytes;
+}
 
 Result<std::string_view> TarSplitWriter::next() {
   describe_until(bytes());
@@ -64,9 +84,7 @@ void TarSplitWriter::describe_until(uint64_t offset) {
 // A record ends with each segment, so that other nodes can get that one.
 void TarSplitWriter::add_step(uint64_t flags, std::string_view text, uint64_t size) {
   if (steps_.size() + kStepHeaderBytes + text.size() > kMaxRecordBytes) end_record();
-  append_big_endian(flags | text.size(), 2, steps_);
-  append_big_endian(size, 6, steps_);
-  steps_ += text;
+  append_encoded_step(flags, text, size, steps_);
   step_bytes_ += kStepHeaderBytes + text.size();
   const uint64_t segment = described_ / kSegmentBytes;
   described_ += size;
@@ -85,23 +103,19 @@ Result<bool> TarSplitReader::next(Step& step) {
     record_end_ = end;
   }
   if (record_.empty()) return false;
-  const std::string_view rest = std::string_view(record_).substr(position_.offset);
-  const uint64_t first = read_big_endian(rest.substr(0, 2));
-  const auto text_bytes = static_cast<size_t>(first % kFileStep);
-  if (rest.size() < kStepHeaderBytes + text_bytes) return corrupt("a step of a layer is damaged");
-  step.is_file = first >= kFileStep;
-  step.size = read_big_endian(rest.substr(2, 6));
-  step.text = rest.substr(kStepHeaderBytes, text_bytes);
-  position_.offset += kStepHeaderBytes + text_bytes;
+  ES_TRY(const size_t bytes, parse_step(std::string_view(record_).substr(position_.offset), step));
+  position_.offset += bytes;
   if (position_.offset == record_.size()) position_ = {record_end_};
   return true;
 }
 
-Status TarSplitReader::read(const Step& step, uint64_t offset, char* to, size_t size) {
-  if (!step.is_file) {
-    if (offset < step.text.size()) step.text.copy(to, size, static_cast<size_t>(offset));
-    return {};
-  }
+Status TarSteps::read(const Step& step, uint64_t offset, char* to, size_t size) {
+  if (step.is_file) return read_file(step, offset, to, size);
+  if (offset < step.text.size()) step.text.copy(to, size, static_cast<size_t>(offset));
+  return {};
+}
+
+Status TarSplitReader::read_file(const Step& step, uint64_t offset, char* to, size_t size) {
   const auto first_extent = static_cast<uint32_t>(read_big_endian(step.text));
   for (size_t done = 0; done < size;) {
     const auto number = static_cast<uint32_t>((offset + done) / kPackBlockBytes);
@@ -124,13 +138,13 @@ Result<std::string_view> LayerArchive::next() {
   size_t filled = 0;
   while (filled < chunk_.size()) {
     if (done_bytes_ == step_.size) {
-      ES_TRY(const bool has_step, steps_.next(step_));
+      ES_TRY(const bool has_step, steps_->next(step_));
       if (!has_step) break;
       done_bytes_ = 0;
     }
     const auto size =
         static_cast<size_t>(std::min<uint64_t>(chunk_.size() - filled, step_.size - done_bytes_));
-    ES_CHECK(steps_.read(step_, done_bytes_, chunk_.data() + filled, size));
+    ES_CHECK(steps_->read(step_, done_bytes_, chunk_.data() + filled, size));
     done_bytes_ += size;
     filled += size;
   }

@@ -50,8 +50,8 @@ class TarSplitWriter final : public ByteSource {
   uint64_t step_bytes_ = 0;           // of all steps
 };
 
-// Reads the steps of tar-split metadata, and their output. Errors: those of Recipe and PackReader.
-class TarSplitReader {
+// Reads the steps of tar-split metadata, and their output. Errors: kCorrupt, kIo.
+class TarSteps {
  public:
   struct Step {
     bool is_file = false;
@@ -63,23 +63,42 @@ class TarSplitReader {
     size_t offset = 0;  // in its content
   };
 
-  TarSplitReader(Recipe recipe, std::string packs_dir)
-      : recipe_(std::move(recipe)), packs_(std::move(packs_dir)) {}
-
+  virtual ~TarSteps() = default;
   // Returns false at the end.
-  Result<bool> next(Step& step);
+  virtual Result<bool> next(Step& step) = 0;
   // Of the next step.
   Position position() const { return position_; }
   void seek(Position position) { position_ = position; }
   // Copies `size` bytes of the step's output, from `offset` on. Pre: `to` is filled with zeros.
   Status read(const Step& step, uint64_t offset, char* to, size_t size);
-  // Frees all buffers and the descriptors of the packs.
-  void release_buffers();
+  // Frees all buffers, and the descriptors of the files with contents.
+  virtual void release_buffers() = 0;
+
+ protected:
+  virtual Status read_file(const Step& step, uint64_t offset, char* to, size_t size) = 0;
+
+  Position position_;
+};
+
+// Appends the encoding of a step. Pre: its text has less than 32 KiB.
+void append_step(const TarSteps::Step& step, std::string& to);
+// Decodes the step at the start of `bytes`, and returns the size of its encoding. Errors: kCorrupt.
+Result<size_t> parse_step(std::string_view bytes, TarSteps::Step& step);
+
+// The steps in a recipe. Errors: those of Recipe and PackReader.
+class TarSplitReader final : public TarSteps {
+ public:
+  TarSplitReader(Recipe recipe, std::string packs_dir)
+      : recipe_(std::move(recipe)), packs_(std::move(packs_dir)) {}
+
+  Result<bool> next(Step& step) override;
+  void release_buffers() override;
 
  private:
+  Status read_file(const Step& step, uint64_t offset, char* to, size_t size) override;
+
   Recipe recipe_;
   PackReader packs_;
-  Position position_;
   std::string record_;
   uint64_t record_position_ = UINT64_MAX;
   uint64_t record_end_ = 0;
@@ -88,14 +107,14 @@ class TarSplitReader {
 // The tar archive of a stored layer. Errors: kCorrupt, kIo.
 class LayerArchive final : public ByteSource {
  public:
-  explicit LayerArchive(TarSplitReader steps) : steps_(std::move(steps)) {}
+  explicit LayerArchive(std::unique_ptr<TarSteps> steps) : steps_(std::move(steps)) {}
 
   // All chunks but the last have wire::kBlobChunkBytes.
   Result<std::string_view> next() override;
 
  private:
-  TarSplitReader steps_;
-  TarSplitReader::Step step_;
+  std::unique_ptr<TarSteps> steps_;
+  TarSteps::Step step_;
   uint64_t done_bytes_ = 0;  // of `step_`
   std::string chunk_;
 };

@@ -33,4 +33,12 @@ const dirent* DirectoryReader::next() {
   }
 }
 
+Result<std::vector<std::string>> list_names(const std::string& directory) {
+  DirectoryReader reader(directory);
+  std::vector<std::string> names;
+  while (const dirent* entry = reader ? reader.next() : nullptr) names.emplace_back(entry->d_name);
+  if (!reader || errno != 0) return os_error("cannot read " + directory);
+  return names;
+}
+
 }  // namespace es::os

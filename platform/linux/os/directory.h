@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "core/base/result.h"
 #include "platform/linux/os/file_handle.h"
@@ -13,6 +14,9 @@ namespace es::os {
 
 // Creates the directory and its missing parents. Existing directories keep their mode. Errors: kIo.
 Status make_directories(const std::string& path, unsigned mode);
+
+// Returns the names in a small directory. Errors: kIo.
+Result<std::vector<std::string>> list_names(const std::string& directory);
 
 // Reads one name at a time, because a directory may hold a million names.
 class DirectoryReader {

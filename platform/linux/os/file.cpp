@@ -123,4 +123,9 @@ bool matches_any(std::string_view patterns, const std::string& name) {
   });
 }
 
+bool may_exist(const std::string& path) {
+  struct stat info{};
+  return lstat(path.c_str(), &info) == 0 || errno != ENOENT;
+}
+
 }  // namespace es::os

@@ -40,6 +40,8 @@ bool write_all(int file, std::string_view bytes);
 FileHandle open_memory_file();
 
 bool exists(const std::string& path);
+// Like exists(), but it does not follow a final link, and returns true after an error of the disk.
+bool may_exist(const std::string& path);
 
 // Returns the target of a symbolic link, as readlinkat(2) does. Empty if `name` is no link or cannot
 // be read; errno says why.

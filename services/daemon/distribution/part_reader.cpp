@@ -85,7 +85,8 @@ Result<std::unique_ptr<layers::SegmentReader>> PartReader::open_segments(
   auto recipe = layers::Recipe::open_unfinished(source.recipe_path, source.extents);
   if (!recipe.ok()) return unavailable("the layer has not begun, or is being moved into the store");
   return std::make_unique<layers::SegmentReader>(
-      layers::TarSplitReader(std::move(*recipe), store_.packs_dir()), source.is_complete);
+      std::make_unique<layers::TarSplitReader>(std::move(*recipe), store_.packs_dir()),
+      source.is_complete);
 }
 
 void PartReader::keep_open(OpenLayer layer) {

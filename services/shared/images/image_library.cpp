@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "core/model/image_reference.h"
+#include "platform/linux/layers/layer_conversion.h"
 #include "services/shared/images/image_config.h"
 #include "services/shared/images/image_digests.h"
 #include "services/shared/images/variants.h"
@@ -166,6 +167,8 @@ Result<std::vector<std::string>> ImageLibrary::try_add_images(
   Index index = index_;
   for (const PlannedImage& one : planned) {
     for (const layers::PackedLayer* layer : one.layers) ES_CHECK(store_.add_layer(*layer));
+    for (const std::string& diff_id : one.image.layers)
+      ES_CHECK(layers::keep_readable_after_rollback(store_, diff_id));
     for (const std::string& text : one.manifests)
       ES_CHECK(store_.put_blob(layers::digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
