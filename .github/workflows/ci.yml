@@ -17,6 +17,12 @@ jobs:
     with:
       command: test
 
+  lint:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: test lint
+
   arm:
     needs: test
     uses: ./.github/workflows/dev.yml

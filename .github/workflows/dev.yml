@@ -51,7 +51,10 @@ jobs:
         id: ccache
         if: startsWith(inputs.command, 'test')
         with:
-          path: ~/.cache/ccache
+          path: |
+            ~/.cache/ccache
+            ~/.cache/edgeswarm/lint
+            ~/.cache/edgeswarm/previous
           key: ccache-${{ inputs.command }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: ccache-${{ inputs.command }}-
 
@@ -76,7 +79,10 @@ jobs:
       - uses: actions/cache/save@v5
         if: ${{ !cancelled() && steps.ccache.outcome == 'success' }}
         with:
-          path: ~/.cache/ccache
+          path: |
+            ~/.cache/ccache
+            ~/.cache/edgeswarm/lint
+            ~/.cache/edgeswarm/previous
           key: ${{ steps.ccache.outputs.cache-primary-key }}
 
       - uses: actions/upload-artifact@v6

@@ -19,7 +19,7 @@ lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
 test_tools=(g++ clang-format-19 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
   openssh-client squashfs-tools)
 
-[[ $# != 0 ]] || set -- dev tidy fuzz sim x86_64 aarch64 armv7 tests jq tmux
+[[ $# != 0 ]] || set -- dev tidy fuzz sim x86_64 aarch64 armv7 tests jq tmux mypy
 packages=() needs_native_sources='' needs_all_sources=''
 for wanted; do
   case $wanted in

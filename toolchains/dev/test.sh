@@ -1,9 +1,10 @@
-# usage: ./dev test [arm | full | resume | failed | release [PART]... | KIND[:PATTERN]...] [CTEST-OPTION]...
+# usage: ./dev test [lint | arm | full | resume | failed | release [PART]... | KIND[:PATTERN]...] [CTEST-OPTION]...
 #
 # Run tests with CTest, and build what they need. Without an argument, run the quick tier: the checks, the unit tests, the
 # scenarios, 100 seeds of the simulator, and some clusters of real daemons.
+#   lint             run clang-tidy on new lines of C++, and mypy on new Python files
 #   arm              build the product for aarch64, and run it on an emulated board
-#   full             run the quick tier, all end-to-end tests, the slow unit tests, and random seeds
+#   full             run the quick tier, all end-to-end tests with the product, upgrades, the slow unit tests, and random seeds
 #   resume           like `full`, but do not repeat the tests that have passed on this commit; local changes make it run all
 #   release [PART]   run all other tests, or some parts of them; it resumes in the same way. The parts are:
 #                    asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone update
@@ -24,6 +25,7 @@ patterns=
 export ES_PASSED=$ES_ROOT/build/passed ES_RESUME= # for tests/tools/resumable.sh
 case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
+  lint) ./dev setup tidy mypy; selection=(--label-regex '^lint$'); shift ;;
   arm) selection=(--label-regex '^arm$'); shift ;;
   full) selection=(--label-regex '^(quick|full)$'); shift ;;
   resume) selection=(--label-regex '^(quick|full)$'); ES_RESUME=1; shift ;;
@@ -38,7 +40,7 @@ case ${1:-} in
   *)
     while [[ ${1:--} != -* ]]; do
       IFS=: read -r kind pattern <<<"$1"
-      [[ " ${kinds[*]} " == *" $kind "* ]] || die "unknown tests '$kind'; use arm, full, resume, release, failed, or some of: ${kinds[*]}"
+      [[ " ${kinds[*]} " == *" $kind "* ]] || die "unknown tests '$kind'; use lint, arm, full, resume, release, failed, or some of: ${kinds[*]}"
       patterns+="${patterns:+|}^$kind\\..*${pattern:+($pattern)}"
       selection=(--tests-regex "$patterns")
       shift
