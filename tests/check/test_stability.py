@@ -1,4 +1,5 @@
 """stability.py finds each change that would break an existing site, and --add hides none."""
+import hashlib
 import subprocess
 
 import pytest
@@ -88,6 +89,11 @@ def test_addition(path):
     assert path.read_text() == before.replace("Ping 10", "Ping 3: New bool\nPing 10")
 
 
+def test_a_new_field_of_the_state_needs_its_level(path):
+    assert "would halt each older manager" in check_list(path, [*ROWS.items(), ("Task 2", "New bool")], True)[0]
+    assert check_list(path, [*ROWS.items(), ("Task 2", "New bool since 14"), ("Ping 3", "New bool")], True) == []
+
+
 @pytest.mark.parametrize("key, is_allowed", [("Ping 10", True), ("Task 1", False), ("setting dns", False)])
 def test_retirement(path, key, is_allowed):
     path.write_text("".join(line + " (retired)" * line.startswith(key) + "\n" for line in path.read_text().splitlines()))
@@ -100,3 +106,11 @@ def test_commands_of_shipped_units():
     commands = {key.removeprefix("command ") for key in listed if key.startswith("command ")}
     assert "bundle apply --scheduled" in commands & names.called_commands()
     assert [fault for command in commands for fault in faults_of(command)] == []
+
+
+def test_no_frozen_site_has_changed():
+    """A site that is frozen again hides each fault in opening the earlier one."""
+    data = ROOT / "tests/data"
+    listed = {name: digest for digest, name in map(str.split, (data / "sites.sha256").read_text().splitlines())}
+    assert {name.partition("/")[0] for name in listed} >= {"site-0b7c5728", "site-d29bef3e"}
+    assert {str(path.relative_to(data)): hashlib.sha256(path.read_bytes()).hexdigest() for path in data.glob("site-*/*")} == listed

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Sets up a site, cuts its power, and writes it to tests/data/site-VERSION.tar.xz, with the version of VERSION.txt.
+"""Sets up a site, cuts its power, and writes it to tests/data/site-COMMIT, with the commit of the checkout.
 
 usage: EDGESWARM=build/dev/edgeswarm tests/data/freeze_site.py
 
-Run it as root on x86-64, with a build of the preset dev. The keys in the archive belong to no real cluster. To keep the archive
+Run it as root on x86-64, with a build of that commit in the preset dev. The keys in the archive belong to no real cluster. To keep the archive
 small, the images have only one file, and the tasks run the machine's busybox.
 """
 import json
@@ -120,15 +120,21 @@ def set_up(lab):
 
 
 def main():
-    version = pathlib.Path(ROOT, "VERSION.txt").read_text().strip()
-    if subprocess.check_output(["git", "tag", "--list", f"v{version}"], cwd=ROOT):
-        sys.exit(f"version {version} is released, so its site must stay as it is; write the next version into VERSION.txt")
+    commit = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=ROOT, text=True).strip()
+    directory = pathlib.Path(ROOT, f"tests/data/site-{commit}")
+    if directory.exists():
+        sys.exit(f"{directory} exists, and a frozen site must stay as it is")
     with Lab() as lab:
         set_up(lab)
+        directory.mkdir()
+        site.freeze_access(lab, directory)
         for board in lab.boards.values():
             board.power_off()
-        subprocess.run([*site.TAR, "--sort=name", "-cJf", f"{ROOT}/tests/data/site-{version}.tar.xz", "-C", lab.directory,
+        subprocess.run([*site.TAR, "--sort=name", "-cJf", directory / "site.tar.xz", "-C", lab.directory,
                         "m1/data", "w1/data", "edgeswarm.conf", "disk", "laptop", "frozen.json"], check=True)
+    with open(f"{ROOT}/tests/data/sites.sha256", "a") as digests:
+        subprocess.run(["sha256sum", *sorted(f"{directory.name}/{name}" for name in os.listdir(directory))],
+                       cwd=directory.parent, stdout=digests, check=True)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,8 @@
 """What tests/data/freeze_site.py shares with the test that starts from its archives. tests/data/README.md lists their files."""
+import json
 import os
+import pathlib
+import shutil
 import subprocess
 
 from .lan import SWITCH_ADDRESS
@@ -9,6 +12,14 @@ from .webhooks import Webhooks
 TAR = ("tar", "--sparse", "--xattrs", "--xattrs-include=*", "--numeric-owner")
 CHANNEL_URL = f"http://{SWITCH_ADDRESS}:8000/shop-7.bundle"
 BACKUP_DIRECTORY = "/mnt/edgeswarm-backups"
+CONTEXTS = "laptop/.config/edgeswarm/contexts.json"
+# It runs the last word, the remote command, against the board that an earlier word names.
+SSH = """#!/bin/sh
+for word; do
+  case ${{word#*@}} in m1 | w1) board=${{word#*@}} ;; esac
+done
+EDGESWARM_HOST=unix://{lab}/$board/run/docker.sock PATH={lab}:$PATH exec sh -c "$word"
+"""
 
 
 def start_servers(lab):
@@ -27,9 +38,22 @@ def mount_disk(board):
 
 def laptop(lab, *args):
     home = f"{lab.directory}/laptop"
-    result = subprocess.run([lab.binary, *args], cwd=home, env={"HOME": home}, capture_output=True, text=True, check=False)
+    os.chmod(lab.write("bin/ssh", SSH.format(lab=lab.directory)), 0o755)
+    environment = {"HOME": home, "PATH": f"{lab.directory}/bin:/usr/bin:/bin", "XDG_RUNTIME_DIR": lab.directory}
+    result = subprocess.run([lab.binary, *args], cwd=home, env=environment, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout
+
+
+def freeze_access(lab, directory):
+    """Writes what the owner keeps to reach the running site: a context that has met it, and its join tokens."""
+    laptop(lab, "context", "create", "shop", "ssh://pi@w1", "ssh://pi@m1")
+    laptop(lab, "context", "use", "shop")
+    laptop(lab, "node", "ls")
+    shutil.copyfile(f"{lab.directory}/{CONTEXTS}", f"{directory}/contexts.json")
+    os.remove(f"{lab.directory}/{CONTEXTS}")
+    tokens = {role: lab["m1"].es("join-token", "-q", role) for role in ("worker", "manager")}
+    pathlib.Path(directory, "tokens.json").write_text(json.dumps(tokens, indent=2) + "\n")
 
 
 def create_bundle(lab, sequence, *flags):

@@ -10,6 +10,7 @@ import pathlib
 import re
 import subprocess
 
+from .lab import CACHE
 from .waiting import wait_for
 
 UPGRADE_TIMEOUT = 300  # seconds, for a few boards with a short trial
@@ -65,6 +66,11 @@ class Builds:
         self._run("create", "-k", key or self.key, "--name", "edgeswarm", "--sequence", str(sequence or self._sequence),
                   *(("-p", program) if program else ()), *flags, path)
         return path
+
+
+def released_program(commit):
+    """The path of the product of a commit that has a frozen site. tests/tools/build_previous.sh builds it."""
+    return f"{CACHE}/previous/{commit}/edgeswarm"
 
 
 def year_of(board):

@@ -1,4 +1,4 @@
-# The rest of the quick tier, and the full tier. Both use only the preset dev.
+# The rest of the quick tier, which uses only the preset dev, and the full tier, whose clusters run the product of this machine.
 
 foreach(group docker e2e qemu engines guide lint)
   es_fixture(tools.${group} COMMAND ${dev} tools ${group})
@@ -29,8 +29,18 @@ foreach(file ${quick_e2e})
   es_e2e_test(e2e.${file} ${file} dev)
 endforeach()
 es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client=oldest)
+file(GLOB commits CONFIGURE_DEPENDS data/site-*)
+list(TRANSFORM commits REPLACE ".*/site-" "")
+foreach(commit ${commits})
+  es_e2e_test(e2e.storage.frozen_site.${commit} storage.frozen_site dev FIRST ENVIRONMENT ES_FROZEN_SITE=${commit})
+endforeach()
+
+set(tier lint)
+es_test(lint.new_code USES builds COMMAND ${python} tests/check/new_code.py ${CMAKE_BINARY_DIR})
+es_test(lint.can_fail COMMAND ${pytest} tests/toolchain/test_new_code.py)
 
 set(tier full)
+set(product ${CMAKE_HOST_SYSTEM_PROCESSOR})
 es_test(toolchain.guide_site NEEDS tools.guide COMMAND ${pytest} tests/toolchain/test_guide_site.py)
 foreach(unit cli daemon distribution gossip growth linux_layers linux_mirrors linux_store node state) # check.scripts fails if another has such cases
   es_test(unit.${unit}.slow FIRST USES background NEEDS build.units
@@ -59,12 +69,22 @@ set(options_of_cluster.chaos NEEDS build.simulator)
 set(options_of_storage.write_cost ALONE)
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*/test_*.py)
 list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
-list(REMOVE_ITEM files ${quick_e2e} storage.frozen_site operate.acceptance_runs) # the last is in the release tier
+list(REMOVE_ITEM files storage.frozen_site board.released_commits operate.acceptance_runs) # The last is in the release tier.
 foreach(file ${files})
-  es_e2e_test(e2e.${file} ${file} dev NEEDS tools.e2e ${options_of_${file}})
+  # The product is static, so a test that replaces functions of the C library needs the preset dev.
+  string(REPLACE . /test_ path ${file})
+  file(STRINGS e2e/${path}.py preloads REGEX "LD_PRELOAD|lib\.wrong_clock|lib\.faulty_disk")
+  if(preloads)
+    es_e2e_test(e2e.${file} ${file} dev NEEDS tools.e2e ${options_of_${file}})
+  elseif(file IN_LIST quick_e2e)
+    es_e2e_test(e2e.${file}.product ${file} ${product})
+  else()
+    es_e2e_test(e2e.${file} ${file} ${product} NEEDS tools.e2e ${options_of_${file}})
+  endif()
 endforeach()
-file(GLOB releases CONFIGURE_DEPENDS data/site-*.tar.xz)
-list(TRANSFORM releases REPLACE ".*/site-(.*)\\.tar\\.xz" "\\1")
-foreach(release ${releases})
-  es_e2e_test(e2e.storage.frozen_site.${release} storage.frozen_site dev ENVIRONMENT ES_FROZEN_SITE=${release})
+es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
+foreach(commit ${commits})
+  set(options NEEDS build.previous ENVIRONMENT ES_PREVIOUS=${commit})
+  es_e2e_test(e2e.board.released_commits.${commit} board.released_commits ${product} FIRST TIMEOUT 1800 ${options})
+  es_e2e_test(e2e.board.upgrade.from_${commit} board.upgrade ${product} -k under_traffic ${options})
 endforeach()

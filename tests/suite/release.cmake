@@ -67,9 +67,6 @@ foreach(preset x86_64 aarch64 armv7)
   es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
 endforeach()
 es_test(products.portability USES builds NEEDS build.aarch64 build.armv7 build.simulator COMMAND ${pytest} tests/toolchain/test_portability.py)
-foreach(file tasks.containers tasks.runtimes) # with the crun that is shipped
-  es_e2e_test(products.e2e.${file} ${file} x86_64)
-endforeach()
 es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.dev build.simulator tools.e2e
         ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm COMMAND ${pytest} tests/bench/test_costs.py)
 
@@ -99,12 +96,6 @@ es_e2e_test(series.power_cuts storage.sound_cards dev -k power_cuts -o faulthand
 es_e2e_test(series.backups lifecycle.backup_series dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e
   ENVIRONMENT ES_BACKUPS=32)
 es_e2e_test(series.acceptance operate.acceptance_runs dev -o faulthandler_timeout=2100 FIRST TIMEOUT 2400 NEEDS tools.e2e)
-es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
-set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
-foreach(release first previous)
-  es_e2e_test(products.upgrade_from_${release} board.upgrade dev -k under_traffic NEEDS build.previous
-              ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/${release}/edgeswarm)
-endforeach()
 if(CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
   foreach(file laptop published_release)
     es_e2e_test(products.${file} operate.${file} dev NEEDS build.client-linux-amd64 tools.e2e

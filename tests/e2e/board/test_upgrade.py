@@ -1,6 +1,6 @@
 """`edgeswarm upgrade` brings a new program to all boards, and a bad one undoes itself.
 
-ES_PREVIOUS may name the binary of an earlier release. The cluster then begins with it, and the first test upgrades
+ES_PREVIOUS may name a released commit. The cluster then begins with its program, and the first test upgrades
 it to the binary under test.
 """
 import os
@@ -14,7 +14,7 @@ from lib.programs import shell
 from lib.slow_link import shape
 from lib.tasks import vips_of
 from lib.traffic import Traffic
-from lib.upgrades import UPGRADE_TIMEOUT, Builds, board_on_trial, expect_undone, upgrade_state, year_of, years
+from lib.upgrades import UPGRADE_TIMEOUT, Builds, board_on_trial, expect_undone, released_program, upgrade_state, year_of, years
 from lib.waiting import wait_for
 
 MANAGERS, WORKERS = ("m1", "m2", "m3"), ("w1",)
@@ -25,7 +25,7 @@ NODES = MANAGERS + WORKERS
 def lab(lab):
     lab.builds = Builds(lab)
     current = lab.binary
-    lab.binary = os.environ.get("ES_PREVIOUS", current)
+    lab.binary = released_program(os.environ["ES_PREVIOUS"]) if "ES_PREVIOUS" in os.environ else current
     for name in NODES:
         lab.board(name, "--config", lab.write(f"{name}.conf", lab.builds.settings))
     manager = lab.form(MANAGERS, WORKERS)

@@ -1,6 +1,6 @@
-"""The site that a release has frozen goes on working with this version (tests/data/README.md).
+"""The site that a released commit has frozen goes on working with this version (tests/data/README.md).
 
-ES_FROZEN_SITE names the release; the suite runs this file once for each.
+ES_FROZEN_SITE names the commit; the suite runs this file once for each.
 """
 import json
 import os
@@ -19,7 +19,8 @@ from lib.status import problems
 from lib.upgrades import upgrade_state
 from lib.waiting import wait_for
 
-ARCHIVE = f"{ROOT}/tests/data/site-{os.environ.get('ES_FROZEN_SITE', '0.1.0')}.tar.xz"
+COMMIT = os.environ.get("ES_FROZEN_SITE", "0b7c5728")
+FROZEN = pathlib.Path(ROOT, f"tests/data/site-{COMMIT}")
 FIRST, SECOND, THIRD = (f"image-{number} secret-{number} config" for number in (1, 2, 3))
 
 pytestmark = [pytest.mark.story, pytest.mark.skipif(os.uname().machine != "x86_64", reason="the image in the data is for x86-64")]
@@ -27,7 +28,7 @@ pytestmark = [pytest.mark.story, pytest.mark.skipif(os.uname().machine != "x86_6
 
 @pytest.fixture(scope="module")
 def lab(lab):
-    subprocess.run([*site.TAR, "-xf", ARCHIVE, "-C", lab.directory], check=True)
+    subprocess.run([*site.TAR, "-xf", FROZEN / "site.tar.xz", "-C", lab.directory], check=True)
     lab.path = pathlib.Path(lab.directory)
     lab.frozen = json.loads((lab.path / "frozen.json").read_text())
     subprocess.run(["cp", "-r", lab.path / "disk/edgeswarm-backups", lab.path / "off-site"], check=True)
@@ -82,11 +83,40 @@ def test_nothing_has_changed(lab):
     lab["m1"].wait_running("tools_agent", 2)
     expect_frozen_specifications(lab)
     assert lab["m1"].get("/volumes/unused")["Labels"] == {"kept": "yes"}
+    assert [node["Description"]["Engine"]["Labels"] for node in lab["m1"].get("/nodes")] == [{"room": "office"}] * 2
+
+
+def test_context(lab):
+    """It leads past the worker to the manager, and what it knows about the cluster still fits."""
+    contexts = pathlib.Path(lab.write(site.CONTEXTS, (FROZEN / "contexts.json").read_text()))
+    assert sorted(site.laptop(lab, "node", "ls", "--format", "{{.Hostname}}").split()) == ["m1", "w1"]
+    then = json.loads((FROZEN / "contexts.json").read_text())
+    assert without_additions(json.loads(contexts.read_text()), then) == then
+    contexts.unlink()
+
+
+def test_join_tokens(lab):
+    """The daemon takes both tokens. The board leaves again, so that the site stays as it was frozen."""
+    for role, token in json.loads((FROZEN / "tokens.json").read_text()).items():
+        board = lab.board(f"new-{role}")
+        board.es("join", token)
+        assert lab["m1"].get(f"/nodes/{board.name}")["Spec"]["Role"] == role
+        if role == "manager":
+            lab["m1"].es("node", "demote", board.name)
+            wait_for("one manager", lambda: lab.managers() == ["m1"], 30)
+        board.es("leave", "--force")
+        lab["m1"].es("node", "rm", "--force", board.name)
+        lab.boards.pop(board.name).power_off()
 
 
 def test_the_same_file_changes_nothing(lab):
     """This fails if a default for Compose files has changed."""
-    lab["m1"].es("stack", "deploy", "-c", f"{lab.path}/laptop/tools.yaml", "tools")
+    path = lab.path / "laptop/tools.yaml"
+    if COMMIT == "0b7c5728":  # The deploy names the step of the changelog.
+        warnings = lab["m1"].call("stack", "deploy", "--dry-run", "-c", path, "tools").stderr
+        assert "tools_agent had Swarm's defaults" in warnings and "`x-edgeswarm: {defaults: swarm}`" in warnings, warnings
+        path.write_text(path.read_text().replace("{spread: true}", "{defaults: swarm}"))
+    assert lab["m1"].call("stack", "deploy", "-c", path, "tools").stderr == ""
     expect_frozen_specifications(lab)
     assert len(lab["m1"].json_lines("stack", "history", "tools")) == 1
 
