@@ -8,7 +8,7 @@ import pytest
 
 from lib.lab import ROOT
 
-MAX_BYTES = 10_500_000  # docs/BENCHMARKS.md
+MAX_BYTES = 9_500_000  # for the boards; see docs/BENCHMARKS.md
 # As readelf calls the processor, the type of file (DYN: position-independent), and the emulator.
 PRODUCTS = {"x86_64": ("Advanced Micro Devices X86-64", "DYN", "qemu-x86_64-static"),
             "aarch64": ("AArch64", "DYN", "qemu-aarch64-static"),
@@ -28,7 +28,7 @@ def readelf(*args):
 def test_size(preset):
     size = built(preset, "edgeswarm").stat().st_size
     print(f"{size:,} bytes")
-    assert size <= MAX_BYTES
+    assert size <= (10_500_000 if preset == "x86_64" else MAX_BYTES)
 
 
 @pytest.mark.parametrize("program", ["edgeswarm", "crun"])
@@ -76,7 +76,7 @@ def test_debug_symbols(preset):
 
 
 def test_exceptions_of_the_api_can_be_caught(preset):
-    """The core and the platform have no unwind tables. None of their copies of a template may replace one of services/."""
+    """Only the daemon's part of services/ has unwind tables. No other copy of a template may replace one of its copies."""
     if preset == "armv7":
         pytest.skip("all layers of this product have unwind tables")
     frames = readelf("--debug-dump=frames,no-follow-links", built(preset, "edgeswarm")).split("Contents of the .debug_frame")[0]

@@ -40,6 +40,7 @@ if(ES_PRODUCT)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-rtti>)
   add_compile_options(-Os -g1 -ffunction-sections -fdata-sections -fstack-protector-strong)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
+  add_compile_options(-fomit-frame-pointer) # Only on aarch64 is this not the default.
   add_link_options(-Wl,--gc-sections,--build-id)
   if(CMAKE_SIZEOF_VOID_P EQUAL 8)
     add_compile_options(-fPIE)
@@ -56,8 +57,8 @@ elseif(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
   add_compile_options(-Os) # CMake's default would be too slow for a board
 endif()
 
-# es_omit_unwind_tables(): makes the modules in and below this directory smaller in the 64-bit products. Only the API catches
-# exceptions, those of nlohmann/json. services/ is linked first, so its copies of shared templates stay (decision 0043).
+# es_omit_unwind_tables(): makes the targets that follow in and below this directory smaller in the 64-bit products. Only the API
+# catches exceptions, those of nlohmann/json. The daemon is linked first, so its copies of shared templates stay (decision 0043).
 function(es_omit_unwind_tables)
   if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
     add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")
