@@ -79,9 +79,7 @@ struct Error {
 };
 
 // Returns the error with `prefix` in front of its message.
-inline Error prefixed(const std::string& prefix, const Error& error) {
-  return {error.code, prefix + error.message, error.reason};
-}
+Error prefixed(const std::string& prefix, const Error& error);
 
 template <class T>
 class [[nodiscard]] Result {
@@ -89,7 +87,9 @@ class [[nodiscard]] Result {
 
  public:
   Result(T value) : value_(std::move(value)), ok_(true) {}
-  Result(Error error) : error_(std::move(error)), ok_(false) {}
+  // A parameter by value would cost each of the many thousand callers a move and a destructor.
+  Result(Error&& error) : error_(std::move(error)), ok_(false) {}
+  Result(const Error& error) : error_(error), ok_(false) {}
   Result(const Result& other)
     requires std::is_copy_constructible_v<T>
   {
@@ -135,6 +135,10 @@ class [[nodiscard]] Result {
     return std::move(error_);
   }
 
+  // These two are for ES_CHECK and ES_TRY, which have just asked ok().
+  T&& unchecked_value() { return std::move(value_); }
+  Error&& unchecked_error() { return std::move(error_); }
+
   T value_or(T other) && { return ok() ? std::move(value_) : std::move(other); }
 
  private:
@@ -160,7 +164,8 @@ template <>
 class [[nodiscard]] Result<void> {
  public:
   Result() = default;
-  Result(Error error) : error_(std::move(error)) {}
+  Result(Error&& error) : error_(std::move(error)) {}
+  Result(const Error& error) : error_(error) {}
 
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
@@ -172,6 +177,7 @@ class [[nodiscard]] Result<void> {
     ES_ASSERT(!ok());
     return *std::move(error_);
   }
+  Error&& unchecked_error() { return *std::move(error_); }
 
  private:
   std::optional<Error> error_;
@@ -179,14 +185,23 @@ class [[nodiscard]] Result<void> {
 
 using Status = Result<void>;
 
-inline Error invalid(std::string message) { return {Errc::kInvalid, std::move(message)}; }
-inline Error not_found(std::string message) { return {Errc::kNotFound, std::move(message)}; }
-inline Error unavailable(std::string message) { return {Errc::kUnavailable, std::move(message)}; }
-inline Error precondition(std::string message) { return {Errc::kPrecondition, std::move(message)}; }
-inline Error unsupported(std::string message) { return {Errc::kUnsupported, std::move(message)}; }
-inline Error over_limit(std::string message) { return {Errc::kLimit, std::move(message)}; }
-inline Error conflict(std::string message) { return {Errc::kConflict, std::move(message)}; }
-inline Error corrupt(std::string message) { return {Errc::kCorrupt, std::move(message)}; }
+// These are not inline, and take a literal as it is, because that keeps their callers small.
+Error invalid(std::string message);
+Error invalid(const char* message);
+Error not_found(std::string message);
+Error not_found(const char* message);
+Error unavailable(std::string message);
+Error unavailable(const char* message);
+Error precondition(std::string message);
+Error precondition(const char* message);
+Error unsupported(std::string message);
+Error unsupported(const char* message);
+Error over_limit(std::string message);
+Error over_limit(const char* message);
+Error conflict(std::string message);
+Error conflict(const char* message);
+Error corrupt(std::string message);
+Error corrupt(const char* message);
 
 }  // namespace es
 
@@ -197,7 +212,7 @@ inline Error corrupt(std::string message) { return {Errc::kCorrupt, std::move(me
 #define ES_CHECK(expression)                                          \
   do {                                                                \
     if (auto es_check_result = (expression); !es_check_result.ok()) { \
-      return std::move(es_check_result).error();                      \
+      return es_check_result.unchecked_error();                       \
     }                                                                 \
   } while (false)
 
@@ -206,5 +221,5 @@ inline Error corrupt(std::string message) { return {Errc::kCorrupt, std::move(me
   ES_TRY_INNER(ES_CONCAT(es_try_, __LINE__), declaration, expression)
 #define ES_TRY_INNER(name, declaration, expression) \
   auto name = (expression);                         \
-  if (!name.ok()) return std::move(name).error();   \
-  declaration = std::move(name).value()
+  if (!name.ok()) return name.unchecked_error();    \
+  declaration = name.unchecked_value()
