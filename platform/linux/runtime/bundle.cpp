@@ -188,7 +188,8 @@ static int64_t default_oom_score_adj(const ports::ContainerConfig& config) {
 
 Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
                             const ports::ContainerConfig& config, const StopRecord& stop,
-                            std::string network_namespace) {
+                            std::string network_namespace,
+                            std::vector<std::string> read_only_files) {
   ES_CHECK(directory.create(config.log_storage));
   BundleInfo info = context.host_info;
   info.directory = directory.path();
@@ -196,6 +197,7 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
   info.default_oom_score_adj = default_oom_score_adj(config);
   info.network_namespace = std::move(network_namespace);
+  info.read_only_files = std::move(read_only_files);
   ES_CHECK(resolve_permissions(context, config, info));
   ES_CHECK(volumes::recreate_volatile_directories(context.options.volatile_paths_file,
                                                   config.recreated_host_paths));

@@ -40,11 +40,12 @@ struct Bundle {
 };
 
 // Creates the directory and writes the bundle. `network_namespace`: a file; empty: see
-// config.network. Errors: kInvalid if the container asks for something that it cannot get,
+// config.network. `read_only_files`: see BundleInfo. Errors: kInvalid if the container asks for something that it cannot get,
 // kConflict, kIo.
 Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
                             const ports::ContainerConfig& config, const StopRecord& stop,
-                            std::string network_namespace);
+                            std::string network_namespace,
+                            std::vector<std::string> read_only_files = {});
 
 // Returns the command line of the shim that monitors this container.
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,

@@ -103,8 +103,8 @@ Status mount_etc(const std::string& task_directory) {
   const std::string directory = task_directory + "/etc";
   ES_CHECK(os::make_directories(directory, 0700));
   // The number of inodes also limits the memory for extended attributes.
-  if (mount("tmpfs", directory.c_str(), "tmpfs", 0, "mode=0700,size=4m,nr_inodes=16") == 0)
-    return {};
+  const std::string options = "mode=0700,size=4m,nr_inodes=" + std::to_string(kEtcInodeCount);
+  if (mount("tmpfs", directory.c_str(), "tmpfs", 0, options.c_str()) == 0) return {};
   return os::os_error("cannot mount a file system for /etc/hosts");
 }
 

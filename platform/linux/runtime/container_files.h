@@ -9,6 +9,9 @@
 
 namespace es::runtime {
 
+// The file system of mount_etc() has this many inodes, by which OwnerFiles recognises it.
+constexpr unsigned kEtcInodeCount = 16;
+
 // Returns /etc/hosts. `host_hosts`: the node's /etc/hosts, for containers in the node's network.
 // `config.hosts`: lines "IP name…".
 std::string hosts_file(const ports::ContainerConfig& config, std::string_view host_hosts);

@@ -173,7 +173,8 @@ Result<Bundle> ContainerRuntime::prepare_bundle(const ports::ContainerConfig& co
   guest.hostname = files.hostname();
   std::ranges::replace(guest.env, "HOSTNAME=" + config.hostname, "HOSTNAME=" + guest.hostname);
   ES_TRY(Bundle bundle,
-         write_bundle(context_, directory, guest, stop, network_.path_of(config.network_owner)));
+         write_bundle(context_, directory, guest, stop, network_.path_of(config.network_owner),
+                      files.read_only_paths()));
   ES_CHECK(files.mount_in(directory.path()));
   return bundle;
 }

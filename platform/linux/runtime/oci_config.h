@@ -19,6 +19,8 @@ struct BundleInfo {
   ContainerUser user;
   std::vector<std::string> capabilities;  // resolved, "CAP_…"
   std::string network_namespace;          // path of a prepared one; empty: see config.network
+  // Those of /etc/hostname, /etc/hosts and /etc/resolv.conf that are read-only in any case.
+  std::vector<std::string> read_only_files;
   ContainerEdits edits;
   std::string cgroup_path;
   bool cgroup_v2 = false;

@@ -138,8 +138,11 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
     bool is_bundle_file = false;  // the daemon has written its source
   };
   std::vector<Entry> entries;  // sorted below, so that a volume at /etc does not hide these
-  for (const std::string path : {"/etc/hostname", "/etc/hosts", "/etc/resolv.conf"})
-    entries.push_back({{MountType::kBind, info.directory + path, path, config.read_only}, true});
+  for (const std::string path : {"/etc/hostname", "/etc/hosts", "/etc/resolv.conf"}) {
+    const bool is_read_only =
+        config.read_only || std::ranges::count(info.read_only_files, path) > 0;
+    entries.push_back({{MountType::kBind, info.directory + path, path, is_read_only}, true});
+  }
   for (const Mount& mount : config.mounts) entries.push_back({mount});
   for (size_t i = 0; i < config.files.size(); ++i)
     entries.push_back({{MountType::kBind, secret_mount_source(info.directory, config.files, i),

@@ -49,10 +49,12 @@ std::optional<Entry> take_entry(std::string_view& database) {
   return std::nullopt;
 }
 
+// Digits are never a name, because an image could otherwise turn the user 1000 into root.
 std::optional<Entry> find_entry(std::string_view database, std::string_view wanted) {
+  const bool is_number = wanted.find_first_not_of("0123456789") == wanted.npos;
   const auto number = parse_id(wanted);
   while (const auto entry = take_entry(database)) {
-    if (entry->name == wanted || entry->id == number) return entry;
+    if (is_number ? entry->id == number : entry->name == wanted) return entry;
   }
   return std::nullopt;
 }
@@ -65,7 +67,6 @@ bool has_member(std::string_view members, std::string_view name) {
 }
 
 Result<uint32_t> group_id(std::string_view wanted, std::string_view database) {
-  // The number first: an image could otherwise give a host's number, as a name, to another group.
   if (const auto number = parse_id(wanted)) return *number;
   if (const auto entry = find_entry(database, wanted)) return entry->id;
   return invalid("unable to find group " + std::string(wanted) +

@@ -1,9 +1,12 @@
 """A guest in the network of another service: `network_mode: service:NAME`."""
 import json
+import pathlib
+import tarfile
 import time
 
 import pytest
 
+from lib.archives import archive_of_layers, busybox_layer, gzip_layer, member, tar_of
 from lib.name_server import replaced_resolv_conf
 from lib.tasks import run_in_netns
 from lib.waiting import wait_for
@@ -116,3 +119,31 @@ def test_status_names_the_owner(lab, manager):
     wait_for("the reason", lambda: "waiting for service s_vpn" in " ".join(manager.call("status").stdout.split()))
     manager.es("stack", "rm", "s")
     wait_for("a clean board", lab["w1"].has_no_task_leftovers)
+
+
+@pytest.mark.parametrize("target", ["/settings/marker", "/proc/sys/kernel/domainname"])
+def test_owner_cannot_lead_its_guest_to_a_read_only_file(lab, manager, target):
+    """Only a link in the image lets an owner without capabilities replace its /etc."""
+    links = gzip_layer(tar_of([member("e", tarfile.DIRTYPE, mode=0o755), member("etc", tarfile.SYMTYPE, target="e")]))
+    lab.load_everywhere(lab.write("linked.tar", archive_of_layers([busybox_layer(lab), links], "linked:1", {"Env": ["PATH=/bin"]})))
+    marker = pathlib.Path(lab.write("host/marker", "unchanged"))
+    relink = f"mkdir /f; cp /e/hostname /e/resolv.conf /f; ln -s {target} /f/hosts; rm /etc; ln -s f /etc; touch /ready; sleep 1d"
+    confined = {"init": True, "cap_drop": ["ALL"], "stop_grace_period": "0s"}
+    services = {"vpn": {**confined, "image": "linked:1", "volumes": [f"{marker.parent}:/settings:ro"], "command": ["sh", "-c", relink],
+                        "healthcheck": {"test": "test -e /ready", "interval": "1s", "retries": 60}},
+                "app": {**confined, "image": "busybox", "network_mode": "service:vpn", "command": "sh -c 'echo changed >/etc/hosts'",
+                        "depends_on": {"vpn": {"condition": "service_healthy"}}}}
+    manager.es("stack", "deploy", "-d", "-c", lab.write("c.yaml", json.dumps({"services": services})), "s")
+    wait_for("the refusal", lambda: any("is a link" in task["Status"].get("Err", "") for task in manager.tasks("s_app")), 40)
+    assert marker.read_text() == "unchanged"
+    manager.es("stack", "rm", "s")
+
+
+def test_guest_only_reads_what_its_owner_has_mounted(lab, manager):
+    hosts = pathlib.Path(lab.write("host/hosts", "192.0.2.7 printer\n"))
+    hosts.chmod(0o644)
+    services = {"vpn": {"image": "busybox", "init": True, "command": "sleep 1d", "volumes": [f"{hosts}:/etc/hosts:ro"]},
+                "app": {"image": "busybox", "init": True, "command": "sleep 1d", "network_mode": "service:vpn"}}
+    manager.es("stack", "deploy", "-c", lab.write("c.yaml", json.dumps({"services": services})), "t")
+    assert manager.es("exec", "t_app", "cat", "/etc/hosts") == "192.0.2.7 printer"
+    assert "Read-only file system" in manager.call("exec", "t_app", "sh", "-c", "echo changed >/etc/hosts").stderr

@@ -21,6 +21,7 @@ constexpr const char* kPasswd =
     "toobig:x:4294967295:1::/:\n"
     "web:x:1001:1002:Web Server:/home/web:/bin/sh\n"
     "nohome:x:1005:1005::\n"
+    "4294967296:x:0:0::/:\n"
     "1007:x:2007:2007::/seven:\n";
 constexpr const char* kGroup =
     "root:x:0:\n"
@@ -53,9 +54,8 @@ TEST_CASE("names and ids from the image's own files") {
       {"4242", {}, "4242:0+0 /"},
       {"4242:77", {}, "4242:77+77 /"},
       {"nohome", {}, "1005:1005+1005 /"},
-      {"1007",
-       {},
-       "2007:2007+2007 /seven"},  // a name that looks like a number wins if it comes first
+      {"1007", {}, "1007:0+0 /"},  // digits are never a name
+      {"4294967296", {}, "unable to find user 4294967296: no matching entries in passwd file"},
       {"nobody", {}, "unable to find user nobody: no matching entries in passwd file"},
       {"web:nogroup", {}, "unable to find group nogroup: no matching entries in group file"},
       {"web", {"nogroup"}, "unable to find group nogroup: no matching entries in group file"},
