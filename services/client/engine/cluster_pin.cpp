@@ -4,8 +4,20 @@
 
 namespace es::client {
 
+bool ClusterPin::is_foreign(const BoardIdentity& board) const {
+  if (board.node.empty()) return false;
+  if (!cluster.empty()) return board.cluster != cluster;
+  return !proof.empty() && !board.proof.empty() && board.proof != proof;
+}
+
+bool ClusterPin::knows_host_key(const std::string& endpoint) const {
+  return std::ranges::count(unasked, endpoint) == 0 || std::ranges::count(proven, endpoint) > 0;
+}
+
 bool ClusterPin::admit(const std::string& endpoint, const BoardIdentity& board) {
-  if (board.node.empty() || (!cluster.empty() && board.cluster != cluster)) return false;
+  if (board.node.empty() || is_foreign(board)) return false;
+  // A worker of a stranger may have had this address before the site's first contact.
+  if (cluster.empty() && !proof.empty() && board.proof == proof) nodes.erase(endpoint);
   // Until a manager has given its proof, a late board can at least not take the ID of another.
   const auto has_same_id = [&](const auto& one) { return one.second == board.node; };
   if (proof.empty() && !nodes.contains(endpoint) && std::ranges::any_of(nodes, has_same_id))
@@ -27,7 +39,7 @@ bool ClusterPin::admit(const std::string& endpoint, const BoardIdentity& board) 
 
 std::string ClusterPin::refusal(const std::string& endpoint, const BoardIdentity& board) const {
   if (board.node.empty()) return "is locked, or in no cluster";
-  if (!cluster.empty() && board.cluster != cluster) return "is in another cluster";
+  if (is_foreign(board)) return "is in another cluster";
   if (!nodes.contains(endpoint)) return "gives the ID of another board";
   if (nodes.at(endpoint) != board.node) return "is another node than before";
   return board.is_manager ? "calls itself a manager, which no known one confirms" : "is a worker";

@@ -22,7 +22,13 @@ struct ClusterPin {
   std::string proof = {};
   std::vector<std::string> proven =
       {};  // the endpoints that have done so; they may bring a new proof
+  // The endpoints whose host key ssh may have taken without a question.
+  std::vector<std::string> unasked = {};
 
+  // Returns true if the board is known to belong to another cluster.
+  bool is_foreign(const BoardIdentity& board) const;
+  // Returns true if only the user, or a proof, can have made ssh trust this endpoint.
+  bool knows_host_key(const std::string& endpoint) const;
   // Takes the answer of a board. Returns true if it may get the commands for the cluster.
   bool admit(const std::string& endpoint, const BoardIdentity& board);
   // Returns why admit() has returned false, as the end of a sentence about the board.

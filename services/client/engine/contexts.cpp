@@ -32,6 +32,7 @@ Result<Contexts> parse_contexts(const std::string& text) {
     ES_TRY(pin.managers, json::texts_member(*one, "Managers"));
     ES_TRY(pin.proof, json::text_member(*one, "Proof"));
     ES_TRY(pin.proven, json::texts_member(*one, "Proven"));
+    ES_TRY(pin.unasked, json::texts_member(*one, "Unasked"));
     pin.has_new_boards = flag_at(*one, "/NewBoards");
     for (std::string& url : urls) {
       const std::string node = text_of(json::member(json::member(*one, "Nodes"), url.c_str()));
@@ -76,6 +77,7 @@ Status Contexts::save() const {
       if (!pin->second.cluster.empty()) one["Cluster"] = pin->second.cluster;
       if (!pin->second.proof.empty()) one["Proof"] = pin->second.proof;
       if (!pin->second.proven.empty()) one["Proven"] = pin->second.proven;
+      if (!pin->second.unasked.empty()) one["Unasked"] = pin->second.unasked;
       if (pin->second.has_new_boards) one["NewBoards"] = true;
       for (const std::string& id : pin->second.managers) one["Managers"].push_back(id);
       for (const auto& [endpoint, id] : pin->second.nodes)

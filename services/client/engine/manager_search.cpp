@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <list>
 #include <map>
+#include <utility>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
@@ -34,8 +35,8 @@ int64_t monotonic_ms() { return (os::steady_now() - Instant{}).ms(); }
 // Attempts that are given up are not killed: a slow login completes, and serves the next command.
 class ManagerSearch {
  public:
-  ManagerSearch(const std::vector<std::string>& endpoints, ClusterPin& pin)
-      : endpoints_(endpoints), pin_(pin), asks_all_(pin.cluster.empty()) {}
+  ManagerSearch(const std::vector<std::string>& endpoints, ClusterPin& pin, NewHostKeys keys)
+      : endpoints_(endpoints), pin_(pin), keys_(keys), asks_all_(pin.cluster.empty()) {}
 
   // Empty if no board has answered.
   std::optional<SelectedBoard> run();
@@ -58,6 +59,7 @@ class ManagerSearch {
 
   const std::vector<std::string>& endpoints_;
   ClusterPin& pin_;
+  const NewHostKeys keys_;
   // At the first contact, all boards get their pins, and the order of the list decides, not their speed.
   const bool asks_all_;
   size_t started_count_ = 0;
@@ -81,8 +83,11 @@ int64_t ManagerSearch::next_start_ms() const {
 
 void ManagerSearch::start_next() {
   const std::string& endpoint = endpoints_[started_count_++];
-  auto connection = PendingConnection::start(endpoint, endpoints_.size() == 1,
-                                             pin_.has_new_boards && !pin_.nodes.contains(endpoint));
+  const bool accepts_key =
+      keys_ == NewHostKeys::kAccepted && pin_.has_new_boards && !pin_.nodes.contains(endpoint);
+  if (accepts_key && std::ranges::count(pin_.unasked, endpoint) == 0)
+    pin_.unasked.push_back(endpoint);
+  auto connection = PendingConnection::start(endpoint, endpoints_.size() == 1, accepts_key);
   if (connection.ok())
     attempts_.push_back({endpoint, monotonic_ms(), std::move(*connection)});
   else if (std::ranges::count(reasons_, connection.error().message) == 0)
@@ -132,8 +137,11 @@ std::optional<SelectedBoard> ManagerSearch::run() {
       if (!manager) manager = {endpoint, ""};
       continue;
     }
-    if (!other) other = {endpoint, ""};
-    other->answered.push_back(endpoint);
+    if (!other) other = {endpoint, "", {}, true};
+    if (!pin_.is_foreign(answer->second)) {
+      if (std::exchange(other->is_foreign, false)) other->endpoint = endpoint;
+      other->answered.push_back(endpoint);
+    }
     if (std::ranges::count(other->refusal, ';') < static_cast<ptrdiff_t>(kMaxReasonsShown))
       other->refusal +=
           endpoint_url(endpoint) + " " + pin_.refusal(endpoint, answer->second) + "; ";
@@ -143,11 +151,11 @@ std::optional<SelectedBoard> ManagerSearch::run() {
 
 }  // namespace
 
-Result<SelectedBoard> find_manager(const std::string& context) {
+Result<SelectedBoard> find_manager(const std::string& context, NewHostKeys keys) {
   ES_TRY(Contexts contexts, Contexts::load());
   ES_TRY(const std::vector<std::string> endpoints, contexts.endpoints_of(context));
   ClusterPin pin = contexts.pins[context];
-  ManagerSearch search(endpoints, pin);
+  ManagerSearch search(endpoints, pin, keys);
   std::optional<SelectedBoard> board = search.run();
   if (pin != contexts.pins[context]) {
     ES_TRY(contexts, Contexts::load());  // another command may have changed them meanwhile
@@ -163,6 +171,7 @@ Result<SelectedBoard> find_manager(const std::string& context) {
     reasons.push_back(board->refusal);
     board->refusal =
         "no manager of the context " + context + " answers: " + joined_with(reasons, "; ") +
+        (board->is_foreign ? "check that you are in the network of that site; " : "") +
         "after a restore, or if all managers have changed, run `edgeswarm context update --reset " +
         context + "`";
   }

@@ -43,4 +43,18 @@ TEST_CASE("a board that was off at the first contact must prove that it is a man
   CHECK(pin.admit("m2", {true, "home", "M2", {"M1", "M2"}, "rotated"}));
 }
 
+TEST_CASE("the context of a new site knows a stranger before its first contact") {
+  ClusterPin pin;
+  pin.proof = "paris";
+  pin.unasked = {"a"};
+  const BoardIdentity berlin{true, "berlin", "B", {"B"}, "berlin"};
+  CHECK(pin.is_foreign(berlin));
+  CHECK_FALSE(pin.admit("a", berlin));
+  CHECK(pin.refusal("a", berlin) == "is in another cluster");
+  CHECK_FALSE(pin.admit("a", {false, "berlin", "W", {"B"}}));
+  CHECK_FALSE(pin.knows_host_key("a"));
+  CHECK(pin.admit("a", {true, "paris", "P", {"P"}, "paris"}));
+  CHECK(pin.knows_host_key("a"));
+}
+
 }  // namespace es::client

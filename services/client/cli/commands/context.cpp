@@ -43,7 +43,9 @@ Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
     return std::ranges::count(contexts.endpoints[name], one.first) == 0;
   });
   std::erase_if(pin.proven, [&](const std::string& one) { return !pin.nodes.contains(one); });
-  if (resets || pin.nodes.empty()) pin = {};
+  // The proof stays, so that the boards at new addresses must be those of the same site.
+  if (pin.nodes.empty()) pin = {{}, {}, {}, pin.has_new_boards, pin.proof, {}, pin.unasked};
+  if (resets) pin = {};
   ES_CHECK(contexts.save());
   call.console.out(name + "\n");
   return kExitSuccess;

@@ -1,10 +1,12 @@
 #include "services/client/cli/remote/board_selection.h"
 
+#include <unistd.h>
 #include <algorithm>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "services/client/console/terminal.h"
 #include "services/client/engine/contexts.h"
 
 namespace es::client::cli {
@@ -43,6 +45,31 @@ CommandScope scope_of(const Command& command) {
   return CommandScope::kCluster;
 }
 
+// A board without a cluster, or a locked one, has no proof, so only its host key can identify it.
+Status confirm_unproven(const Call& call, const std::string& context, bool knows_host_key) {
+  const std::string url = one_line(endpoint_url(call.endpoint));
+  const std::string text = url + " cannot prove that it belongs to the context " + context;
+  if (knows_host_key) {
+    call.console.err("Using " + url + ".\n");
+    return {};
+  }
+  if (isatty(STDIN_FILENO) == 1 && prompt(call.console, text + ". Go on? [y/N] ", false) == "y")
+    return {};
+  return unavailable(text + "; if it is the right board, select it with -H " + url);
+}
+
+// For a context with one board and a proof, and a command that needs no manager.
+Status check_only_board(const Call& call, const std::string& context, const ClusterPin& pin,
+                        CommandScope scope) {
+  const Result<SelectedBoard> board = find_manager(context, NewHostKeys::kChecked);
+  if (board.ok() && board->refusal.empty()) return {};
+  if (board.ok() && board->is_foreign) return unavailable(board->refusal);
+  if (scope != CommandScope::kChangesBoard) return {};
+  // Some commands work without a daemon, and the others report the error themselves.
+  if (!board.ok()) return pin.knows_host_key(call.endpoint) ? Status() : board.error();
+  return confirm_unproven(call, context, pin.knows_host_key(call.endpoint));
+}
+
 Status select_for_scope(Call& call, CommandScope scope) {
   if (!call.context) return {};
   std::string name = *std::exchange(call.context, std::nullopt);
@@ -55,7 +82,12 @@ Status select_for_scope(Call& call, CommandScope scope) {
   const bool is_one = endpoints.size() == 1;
   const bool needs_manager = scope == CommandScope::kCluster || scope == CommandScope::kStatus ||
                              scope == CommandScope::kEachNode;
-  if (name == kDefaultContext || (is_one && !needs_manager)) return {};
+  const ClusterPin pin = contexts.pins.contains(name) ? contexts.pins.at(name) : ClusterPin();
+  if (name == kDefaultContext) return {};
+  if (is_one && !needs_manager)
+    return pin.proof.empty() || scope == CommandScope::kLocal
+               ? Status()
+               : check_only_board(call, name, pin, scope);
   if (scope == CommandScope::kEachBoard || scope == CommandScope::kEachNode) {
     call.context = name;
     return {};
@@ -66,8 +98,8 @@ Status select_for_scope(Call& call, CommandScope scope) {
                    "; select one, for example with -H " + endpoint_url(call.endpoint));
   }
   ES_TRY(const SelectedBoard board, find_manager(name));
-  if (is_one && (!contexts.pins.contains(name) || contexts.pins.at(name).cluster.empty()))
-    return {};
+  if (is_one && pin.cluster.empty() && pin.proof.empty()) return {};
+  if (board.is_foreign) return unavailable(board.refusal);
   call.endpoint = board.endpoint;
   if (!is_one && board.refusal.empty()) call.failover_context = name;
   const std::string url = one_line(endpoint_url(board.endpoint));

@@ -41,6 +41,7 @@ Result<std::vector<QueriedNode>> find_nodes(const Call& call) {
     return std::vector{QueriedNode{"", [own = call.endpoint] { return connect_endpoint(own); }}};
   ES_TRY(const SelectedBoard board, find_manager(*call.context));
   if (board.refusal.empty()) return nodes_behind(board.endpoint);
+  if (board.is_foreign) return unavailable(board.refusal);
 
   call.console.warn("WARNING: no manager answers; only the boards of the context are shown\n");
   ES_TRY(const Contexts contexts, Contexts::load());
