@@ -8,12 +8,12 @@
 #include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/bundles/image_packing.h"
+#include "services/client/bundles/private_values.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/signing_key.h"
@@ -63,27 +63,18 @@ Result<Content> pack_bind_source(const compose::StackObject& source,
 // A service that binds the whole project would publish the very files whose content is sealed.
 Status check_unsealed_source(const compose::StackObject& source,
                              const std::vector<compose::StackObject>& objects,
-                             const std::vector<std::string>& env_files) {
+                             const PrivateValues* private_values) {
   std::vector<std::string> secrets;
-  for (const std::string& path : env_files)
-    secrets.push_back(os::read_file(path, kMaxStackBytes).value_or(""));
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret")
       secrets.push_back(from_base64(text_at(one.spec, "/Data")).value_or(""));
   }
-  ES_TRY(const layers::FileList files,
-         layers::parse_file_list(from_base64(text_at(source.spec, "/Files")).value_or("")));
-  for (const std::string& secret : secrets) {
-    layers::StringSource content(secret);
-    ES_TRY(const std::string digest, layers::content_digest(content));
-    for (const auto& [path, file] : files) {
-      if (file.size_bytes == 0 || file.digest != digest) continue;
-      return invalid(source.location + source.name + path +
-                     " is secret, but its directory is too large to be sealed; move the file, or "
-                     "bind only what the service needs");
-    }
-  }
-  return {};
+  std::string file = find_content(source, secrets);
+  if (file.empty() && private_values != nullptr) file = private_values->find_file(source);
+  if (file.empty()) return {};
+  return invalid(source.location + file +
+                 " is secret, but its directory is too large to be sealed; move the file, or "
+                 "bind only what the service needs");
 }
 
 Labels logins_to_seal(const Console& console, const std::string& stack,
@@ -204,10 +195,15 @@ static Status pack_stack(const Console& console, const std::string& name,
                          std::vector<Content>& contents) {
   ES_TRY(compose::Project project,
          compose::load_project(options.files.at(name), name, options.env_files));
+  const PrivateValues private_values(project, options.env_files);
   ES_TRY(const auto objects,
          plan_with_warnings(console, project,
                             {options.replaces_files, os::read_small_file(key_file).value_or("")}));
   for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
+  if (!options.is_sealed && !options.has_public_values)
+    ES_CHECK(private_values.check_public(objects, options.builds));
+  const PrivateValues* const protected_values =
+      options.has_public_values ? nullptr : &private_values;
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null() && !options.is_sealed)
@@ -217,7 +213,7 @@ static Status pack_stack(const Console& console, const std::string& name,
     if (one.kind == kBindKind && one.spec.contains("Error"))
       return invalid(one.location + text_at(one.spec, "/Error"));
     if (one.kind == kBindKind && one.spec.contains("Image")) {
-      if (options.is_sealed) ES_CHECK(check_unsealed_source(one, objects, options.env_files));
+      if (options.is_sealed) ES_CHECK(check_unsealed_source(one, objects, protected_values));
       Result<Content> image = pack_bind_source(one, options.shared);
       if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
       contents.push_back(std::move(*image));

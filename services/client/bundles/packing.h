@@ -47,6 +47,7 @@ struct StackOptions {
   bool replaces_files = false;
   bool is_sealed = false;  // The caller will seal the stacks, so they may have secrets and logins.
   bool with_registry_auth = false;
+  bool has_public_values = false;  // The user says that no variable is secret; see PrivateValues.
 };
 
 // Packs the stacks. Resolves variables and reads configs now, so that a board needs no other file.

@@ -89,6 +89,7 @@ struct Interpolator {
     }
     if (is_set) {
       value.text += found->second;
+      if (!found->second.empty() && name != "COMPOSE_PROJECT_NAME") value.has_variable = true;
       inserted_bytes += found->second.size();
       return inserted_bytes <= kMaxInsertedBytes
                  ? Status()

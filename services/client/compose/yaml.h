@@ -21,7 +21,8 @@ struct Value {
 
   Kind kind = Kind::kNull;
   bool is_quoted = false;
-  bool overrides = false;  // it has the tag !override, or is null because of !reset
+  bool overrides = false;     // it has the tag !override, or is null because of !reset
+  bool has_variable = false;  // interpolate() has put the value of a variable into the text
   uint32_t line = 0;
   std::shared_ptr<const std::string> file;
   std::string key;   // in the parent mapping

@@ -13,6 +13,7 @@
 #include "services/client/bundles/key_files.h"
 #include "services/client/bundles/least_version.h"
 #include "services/client/bundles/packing.h"
+#include "services/client/bundles/private_values.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/cli/args/alert_flags.h"
 #include "services/client/cli/args/backup_flags.h"
@@ -279,6 +280,8 @@ Result<int> bundle_create(Call& call) {
   SiteFlags site;
   site.declare(syntax, stacks);
   declare_site_changes(syntax, manifest);
+  syntax.flag(stacks.has_public_values, bundles::kPublicValuesFlag + 2,
+              "The values of .env, of env_file and of the environment are no secrets");
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.text(shared_directory, "shared", "DIR",

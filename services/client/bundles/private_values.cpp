@@ -1,0 +1,182 @@
+#include "services/client/bundles/private_values.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/base64.h"
+#include "core/base/text.h"
+#include "platform/linux/layers/file_list.h"
+#include "platform/linux/os/file.h"
+#include "services/client/compose/dotenv.h"
+#include "services/client/console/document.h"
+#include "services/client/stack/bind_sources.h"
+
+namespace es::client::bundles {
+
+namespace {
+
+using compose::StackObject, compose::Value;
+
+// The keys of a service that only choose an image, a port or a path, or that stay on this machine.
+constexpr std::string_view kPublicServiceKeys =
+    "image platform pull_policy profiles ports expose volumes tmpfs devices working_dir env_file "
+    "label_file secrets configs";
+constexpr std::string_view kPublicBuildKeys =
+    "context dockerfile additional_contexts platforms tags target cache_from cache_to secrets ssh";
+
+bool is_listed(std::string_view words, const std::string& key) {
+  return key.starts_with("x-") ? key != "x-edgeswarm"
+                               : std::ranges::count(split_nonempty(words, ' '), key) > 0;
+}
+
+// Returns the first value in the tree that has a variable; null if there is none.
+const Value* find_variable(const Value& value) {
+  if (value.has_variable) return &value;
+  for (const Value& child : value.children) {
+    if (const Value* const found = find_variable(child)) return found;
+  }
+  return nullptr;
+}
+
+layers::FileList files_of(const StackObject& source) {
+  return layers::parse_file_list(from_base64(text_at(source.spec, "/Files")).value_or(""))
+      .value_or({});
+}
+
+std::string title_of(const StackObject& source, const std::string& path) {
+  return path == layers::kSingleFilePath ? source.name : source.name + path;
+}
+
+std::string remedy() {
+  return std::string(
+             ", but anybody can read a bundle that is not sealed; add --site SITE.pub, or ") +
+         kPublicValuesFlag + " if these values are no secrets";
+}
+
+}  // namespace
+
+PrivateValues::PrivateValues(const compose::Project& project,
+                             const std::vector<std::string>& env_files)
+    : project_(project), document_(project.document) {
+  for (const std::string& path : env_files)
+    contents_.push_back(os::read_file(path, compose::kMaxFileBytes).value_or(""));
+  contents_.push_back(os::read_file(project.absolute(".env"), compose::kMaxFileBytes).value_or(""));
+  for (const char* section : {"services", "jobs"}) {
+    for (const Value& service : document_[section].children) {
+      for (const Value& entry : service["env_file"].children)
+        contents_.push_back(read_listed_file(entry));
+    }
+  }
+  std::erase(contents_, "");
+}
+
+std::string PrivateValues::read_listed_file(const Value& entry) const {
+  const std::string& path = entry["path"] ? entry["path"].text : entry.text;
+  return os::read_file(project_.absolute(path), compose::kMaxFileBytes).value_or("");
+}
+
+// An entry without a value takes that of the variable with its name.
+bool PrivateValues::is_passed_on(const Value& list, const Value& entry) const {
+  const bool is_mapping = list.kind == Value::Kind::kMapping;
+  const auto variable = project_.variables.find(is_mapping ? entry.key : entry.text);
+  return !(is_mapping && entry) && variable != project_.variables.end() &&
+         !variable->second.empty();
+}
+
+const Value* PrivateValues::find_in_service(const Value& service, bool builds) const {
+  std::vector<const Value*> carried;
+  for (const Value& key : service.children) {
+    if (key.key != "build" && !is_listed(kPublicServiceKeys, key.key)) carried.push_back(&key);
+  }
+  // An image keeps the arguments of its build in its history.
+  for (const Value& key : service["build"].children) {
+    if (builds && !is_listed(kPublicBuildKeys, key.key)) carried.push_back(&key);
+  }
+  for (const Value* key : carried) {
+    if (const Value* const found = find_variable(*key)) return found;
+    for (const Value& entry : key->children) {
+      if ((key->key == "environment" || key->key == "args") && is_passed_on(*key, entry))
+        return &entry;
+    }
+  }
+  for (const Value& entry : service["env_file"].children) {
+    if (!trimmed(read_listed_file(entry)).empty()) return &entry;
+  }
+  for (const Value& entry : service["label_file"].children) {
+    const auto parse = [text = read_listed_file(entry)](const compose::Variables& outer) {
+      compose::Variables parsed;
+      std::vector<std::string> warnings;
+      (void)compose::parse_dotenv(text, "", outer, parsed, warnings);
+      return parsed;
+    };
+    if (parse(project_.variables) != parse({})) return &entry;
+  }
+  return nullptr;
+}
+
+const Value* PrivateValues::find_in_definitions(const std::vector<StackObject>& objects) const {
+  for (const Value& config : document_["configs"].children) {
+    const auto packed = std::ranges::find_if(objects, [&](const StackObject& one) {
+      return one.kind == "config" && one.name == project_.name_of(config) && !one.spec.is_null();
+    });
+    if (packed == objects.end()) continue;
+    const std::string data = from_base64(text_at(packed->spec, "/Data")).value_or("");
+    if (config["environment"] || ("/" + config["file"].text).ends_with("/.env") ||
+        std::ranges::count(contents_, data) > 0)
+      return &config;
+  }
+  for (const char* section : {"configs", "networks", "volumes"}) {
+    for (const Value& definition : document_[section].children) {
+      for (const Value& key : definition.children) {
+        if (is_listed("file", key.key)) continue;
+        if (key.has_variable) return &key;
+        for (const Value& entry : key.children) {
+          const bool is_path = key.key == "driver_opts" && entry.key == "device";
+          if (const Value* const found = is_path ? nullptr : find_variable(entry)) return found;
+        }
+      }
+    }
+  }
+  return find_variable(document_["x-edgeswarm"]);
+}
+
+Status PrivateValues::check_public(const std::vector<StackObject>& objects, bool builds) const {
+  const Value* found = nullptr;
+  for (const char* section : {"services", "jobs"}) {
+    for (const Value& service : document_[section].children) {
+      const bool is_deployed = project_.document["services"].find(service.key) != nullptr;
+      if (found == nullptr && is_deployed) found = find_in_service(service, builds);
+    }
+  }
+  if (found == nullptr) found = find_in_definitions(objects);
+  if (found != nullptr)
+    return found->make_error("this takes a value from a file of variables or from the environment" +
+                             remedy());
+  for (const StackObject& one : objects) {
+    const std::string file = one.kind == kBindKind ? find_file(one) : "";
+    if (!file.empty()) return invalid(one.location + file + " has variables" + remedy());
+  }
+  return {};
+}
+
+std::string PrivateValues::find_file(const StackObject& source) const {
+  for (const auto& [path, file] : files_of(source)) {
+    const bool has_content = file.kind == layers::TarEntry::Kind::kFile && file.size_bytes > 0;
+    if (has_content && title_of(source, path).ends_with("/.env")) return title_of(source, path);
+  }
+  return find_content(source, contents_);
+}
+
+std::string find_content(const StackObject& source, const std::vector<std::string>& contents) {
+  std::set<std::string> digests;
+  for (const std::string& content : contents) {
+    layers::StringSource bytes(content);
+    digests.insert(layers::content_digest(bytes).value_or(""));
+  }
+  for (const auto& [path, file] : files_of(source)) {
+    if (file.size_bytes > 0 && digests.contains(file.digest)) return title_of(source, path);
+  }
+  return {};
+}
+
+}  // namespace es::client::bundles
