@@ -29,4 +29,20 @@ std::string redacted(std::string_view message) {
   return out.append(message);
 }
 
+std::string without_url_secrets(std::string_view text) {
+  std::string out;
+  for (size_t at = 0; (at = text.find("://")) != text.npos;) {
+    out += text.substr(0, at + 3);
+    text.remove_prefix(at + 3);
+    std::string_view url = text.substr(0, text.find_first_of(" \n"));
+    url = url.substr(0, url.find_last_not_of(".,:;)\"'`") + 1);
+    text.remove_prefix(url.size());
+    // If '@' comes after '/', the secret may be on either side.
+    const size_t start = url.rfind('@') + 1;
+    const size_t end = url.find_first_of("/?#");
+    if (start <= end) out += url.substr(start, end - start);
+  }
+  return out.append(text);
+}
+
 }  // namespace es

@@ -14,4 +14,7 @@ std::string redactable(std::string_view text);
 // part, all of its rest is replaced. A message must never be cut at its start.
 std::string redacted(std::string_view message);
 
+// Shortens each URL to its scheme and host, because its user, path and query may each be a password.
+std::string without_url_secrets(std::string_view text);
+
 }  // namespace es

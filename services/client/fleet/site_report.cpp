@@ -24,23 +24,6 @@ constexpr size_t kMaxReportedCauseBytes = 600;
 // Each request for the output of a task may wait for a silent node.
 constexpr size_t kMaxReportedTasks = 4;
 
-// The user, the path and the query of a URL may each be a password.
-std::string without_url_secrets(std::string_view text) {
-  std::string out;
-  for (size_t at = 0; (at = text.find("://")) != text.npos;) {
-    out += text.substr(0, at + 3);
-    text.remove_prefix(at + 3);
-    std::string_view url = text.substr(0, text.find_first_of(" \n"));
-    url = url.substr(0, url.find_last_not_of(".,:;)\"'`") + 1);
-    text.remove_prefix(url.size());
-    // If '@' comes after '/', the secret may be on either side.
-    const size_t start = url.rfind('@') + 1;
-    const size_t end = url.find_first_of("/?#");
-    if (start <= end) out += url.substr(start, end - start);
-  }
-  return out.append(text);
-}
-
 std::string reported_cause(const std::string& cause, bool with_logs) {
   return shortened(without_url_secrets(one_line(with_logs ? cause : redacted(cause))),
                    kMaxReportedCauseBytes);

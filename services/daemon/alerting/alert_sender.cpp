@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/base64.h"
+#include "core/base/redaction.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/wall_clock.h"
@@ -20,10 +21,14 @@ constexpr Duration kAlertTimeout = seconds(20);
 constexpr size_t kMaxShortEntries = 6;
 constexpr size_t kMaxShortCauseBytes = 100;
 
+// The receiver is somebody else's server, so it gets no more than a site's report has.
 std::vector<schema::HistoryEntry> entries_of(const std::vector<wire::ProblemRecord>& records) {
   std::vector<schema::HistoryEntry> entries;
-  for (const wire::ProblemRecord& record : records)
+  for (wire::ProblemRecord record : records) {
+    for (std::string* text : {&record.cause, &record.command})
+      *text = without_url_secrets(redacted(*text));
     entries.push_back(schema::history_entry(record));
+  }
   return entries;
 }
 
