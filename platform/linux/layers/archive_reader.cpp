@@ -44,8 +44,8 @@ Status read_entry(const TarEntry& entry, TarReader& tar, const ArchiveLimits& li
 
 Result<ArchiveContents> read_archive(ByteSource& archive, const LayerStore& store,
                                      const ArchiveLimits& limits) {
-  Decompressor decompressor(archive);
-  TarReader tar(decompressor);
+  Decompressor decompressor(archive, Decompressor::Crc::kChecked, Decompressor::Budget::kImages);
+  TarReader tar(decompressor, kMaxImageHeaderBytes);
   ArchiveContents contents;
   for (TarEntry entry;;) {
     ES_TRY(const bool has_entry, tar.next(entry));

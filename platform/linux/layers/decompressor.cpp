@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "platform/linux/os/cancellation.h"
 
 namespace es::layers {
 
@@ -68,6 +69,7 @@ class Decompressor::Zstd final : public ByteSource {
   ~Zstd() override {
     ZSTD_freeDCtx(context_);
     all_bytes_ -= bytes_;
+    image_bytes_ -= reserved_bytes_;
   }
 
   Result<std::string_view> next() override {
@@ -94,13 +96,37 @@ class Decompressor::Zstd final : public ByteSource {
   Status count_memory() {
     const size_t bytes = ZSTD_sizeof_DCtx(context_);
     if (bytes == bytes_) return {};
+    if (owner_.budget_ == Budget::kImages) ES_CHECK(reserve_for_image(bytes));
     all_bytes_ += bytes - std::exchange(bytes_, bytes);
     if (all_bytes_ <= kMaxZstdBytes) return {};
     return over_limit("the zstd windows of all current loads need more than " +
                       std::to_string(kMaxZstdBytes >> 20) + " MiB");
   }
 
+  // Two decoders that each hold a part may wait for each other, so the wait has an end.
+  Status reserve_for_image(size_t bytes) {
+    constexpr Duration kBudgetTimeout = minutes(2);
+    if (bytes <= reserved_bytes_) return {};
+    if (bytes > kMaxImageZstdBytes)
+      return over_limit(
+          "its zstd window is larger than 32 MiB; compress it again without --long and --ultra, or "
+          "with gzip");
+    const size_t more_bytes = bytes - reserved_bytes_;
+    for (const Instant deadline = os::steady_now() + kBudgetTimeout; os::steady_now() < deadline;) {
+      size_t used_bytes = image_bytes_;
+      if (used_bytes + more_bytes > kMaxImageZstdBytes) {
+        ES_CHECK(os::Cancellation().sleep(milliseconds(50)));
+      } else if (image_bytes_.compare_exchange_strong(used_bytes, used_bytes + more_bytes)) {
+        reserved_bytes_ = bytes;
+        return {};
+      }
+    }
+    return unavailable("other images take the memory that its zstd window needs; try again");
+  }
+
   static inline std::atomic<size_t> all_bytes_{0};
+  static inline std::atomic<size_t> image_bytes_{0};
+  size_t reserved_bytes_ = 0;  // of image_bytes_
   Decompressor& owner_;
   size_t bytes_ = 0;
   ZSTD_DCtx* context_;
@@ -110,7 +136,8 @@ class Decompressor::Zstd final : public ByteSource {
   bool flushing_ = false;
 };
 
-Decompressor::Decompressor(ByteSource& from, Crc crc) : from_(&from), crc_(crc) {}
+Decompressor::Decompressor(ByteSource& from, Crc crc, Budget budget)
+    : from_(&from), crc_(crc), budget_(budget) {}
 Decompressor::~Decompressor() = default;
 
 Status Decompressor::choose_method() {

@@ -39,21 +39,23 @@ class DirectoryWriter {
   const os::FileHandle& root_;
   SpaceGuard space_;
   os::WritePacer pacer_;
-  const std::vector<uint32_t> name_counts_ = tree_.count_names();
-  std::map<LayerTree::InodeId, std::string> first_paths_;  // of those with several names
+  const ScratchVector<uint32_t>& name_counts_ = tree_.count_names();
+  using Paths = ScratchMap<LayerTree::InodeId, std::string_view>;
+  Paths& first_paths_ = make_in<Paths>(tree_.memory());  // of those with several names
 };
 
 Status DirectoryWriter::fill(const os::FileHandle& directory, LayerTree::InodeId id,
                              const std::string& path) {
   for (const auto& [key, child] : tree_.children(id)) {
-    const std::string& name = key.second;
+    const std::string name(key.second);
     const auto failed = [&](const Error& error) {
       return prefixed("\"" + shortened(path + name) + "\": ", error);
     };
     const Result<bool> is_new = create(directory.get(), name.c_str(), child);
     if (!is_new.ok()) return failed(is_new.error());
     if (!*is_new) continue;
-    if (name_counts_[child] > 1) first_paths_[child] = path + name;
+    if (name_counts_[child] > 1) first_paths_[child] = tree_.memory().copy(path + name);
+    ES_CHECK(tree_.memory().status());
     if (S_ISDIR(tree_.inode(child).mode)) {
       const os::FileHandle below(
           openat(directory.get(), name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
@@ -73,13 +75,13 @@ Result<bool> DirectoryWriter::create(int parent, const char* name, LayerTree::In
   ES_CHECK(space_.will_write(kEntryDiskBytes));
   ES_CHECK(pacer_.changed(root_.get(), S_ISDIR(inode.mode) ? kDirectory : kFile));
   if (const auto first = first_paths_.find(id); first != first_paths_.end()) {
-    if (linkat(root_.get(), first->second.c_str(), parent, name, 0) == 0) return false;
+    if (linkat(root_.get(), std::string(first->second).c_str(), parent, name, 0) == 0) return false;
     return os::os_error("cannot create a hard link");
   }
   if (S_ISDIR(inode.mode)) {
     if (mkdirat(parent, name, 0700) == 0) return true;
   } else if (S_ISLNK(inode.mode)) {
-    if (symlinkat(tree_.link_target(id).c_str(), parent, name) == 0) return true;
+    if (symlinkat(std::string(tree_.link_target(id)).c_str(), parent, name) == 0) return true;
   } else if (S_ISREG(inode.mode)) {
     const os::FileHandle file(openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file) return os::os_error("cannot create a file");
@@ -121,11 +123,13 @@ Status DirectoryWriter::set_metadata(const os::FileHandle& parent, const std::st
     return os::os_error("cannot set the owner");
   for (const auto& [key, value] : tree_.xattrs(id)) {
     const std::string path = parent.proc_path() + "/" + name;
-    if (lsetxattr(path.c_str(), key.second.c_str(), value.data(), value.size(), 0) == 0) continue;
+    const std::string attribute(key.second);
+    ScratchMemory::note_access();
+    if (lsetxattr(path.c_str(), attribute.c_str(), value.data(), value.size(), 0) == 0) continue;
     // The file system may have no attributes. A file is useful without its own, but not without
     // those of overlayfs.
     if ((errno != ENOTSUP && errno != EPERM) || key.second.starts_with("trusted.overlay."))
-      return os::os_error("cannot set the attribute " + key.second);
+      return os::os_error("cannot set the attribute " + attribute);
   }
   if (!S_ISLNK(inode.mode) && fchmodat(parent.get(), name.c_str(), inode.mode & 07777, 0) != 0)
     return os::os_error("cannot set the permissions");
@@ -141,10 +145,10 @@ Status write_layer_directory(const LayerTree& tree, Recipe& recipe, const std::s
   if (mkdir(directory.c_str(), 0700) != 0) return os::os_error("cannot create " + directory);
   ES_TRY(const os::FileHandle root, os::open_file(directory, O_RDONLY | O_DIRECTORY));
   // The tree has another order than the archive, so each file might need another record.
-  ExtentTable extents;
+  ExtentTable extents(directory.substr(0, directory.rfind('/')));
   ES_CHECK(recipe.for_each_extent([&](uint32_t number, const Extent& extent) {
     extents.put(number, extent);
-    return Status();
+    return extents.status();
   }));
   DirectoryWriter writer(tree, extents, packs_dir, root, limits);
   ES_CHECK(writer.fill(root, LayerTree::kRoot, ""));

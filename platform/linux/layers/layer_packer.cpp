@@ -50,13 +50,14 @@ Result<LayerStats> pack_tar(ByteSource& archive, const LayerStore& store, const 
   ES_CHECK(pack.start());
   RecipeWriter recipe(recipe_file.get(), limits);
   TarSplitWriter tar_split(archive, recipe, std::min(2 * limits.max_bytes, kMaxArchiveBytes));
-  TarReader tar(tar_split);
+  TarReader tar(tar_split, kMaxImageHeaderBytes);
   ContentWriter contents(pack, *files.extents, store.packs_dir(),
                          [&] { return store.chunk_index(); });
-  LayerTree tree;
+  LayerTree tree(files.scratch_dir);
   ES_CHECK(tree.read(tar, limits, [&](const TarEntry& entry, uint32_t first_extent) {
     if (entry.offset != 0) tar_split.add_file(first_extent, entry.offset, entry.size);
-    return contents.write_file(entry, first_extent, tar);
+    const Status written = contents.write_file(entry, first_extent, tar);
+    return written.ok() ? files.extents->status() : written;
   }));
   ES_CHECK(skip_all(tar_split));  // the digest includes the padding after the archive
 
@@ -83,7 +84,8 @@ Result<PackedLayer> pack_blob(ByteSource& blob, const LayerStore& store,
   ThreadPipe tar_pipe;
   HashedSource hashed_blob(blob_pipe);
   HashedSource hashed_tar(tar_pipe);
-  Decompressor decompressor(hashed_blob, Decompressor::Crc::kIgnored);
+  Decompressor decompressor(hashed_blob, Decompressor::Crc::kIgnored,
+                            Decompressor::Budget::kImages);
   Result<bool> is_compressed = false;
   Result<LayerStats> stats = LayerStats();
   const auto fail = [&](const Error& error) {

@@ -110,7 +110,7 @@ Status LayerStore::make_pack_directories() const {
 // The layer is registered before its pack exists, so that the garbage collection never takes that.
 Result<std::shared_ptr<NewLayer>> LayerStore::begin_layer() const {
   if (!os::exists(packs_dir())) ES_CHECK(make_pack_directories());
-  const auto layer = std::make_shared<NewLayer>();
+  const auto layer = std::make_shared<NewLayer>(dir_ + "/temporary");
   const auto path = [&] { return packs_dir() + "/" + pack_name(layer->pack); };
   do {
     layer->pack = static_cast<PackId>(crypto::OsRandom().next());
@@ -342,7 +342,7 @@ Status LayerStore::unpack_layer(const std::string& diff_id) const {
   ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
   ES_TRY(const auto archive, layer_archive(diff_id));
   TarReader tar(*archive);
-  LayerTree tree;
+  LayerTree tree(dir_ + "/temporary");
   const LayerLimits limits;
   ES_CHECK(tree.read(tar, limits, [](const TarEntry&, uint32_t) { return Status(); }));
   NewLayer files;

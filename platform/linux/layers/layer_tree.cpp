@@ -16,7 +16,7 @@ constexpr std::string_view kWhiteoutPrefix = ".wh.";
 constexpr std::string_view kOpaqueName = ".wh..wh..opq";
 constexpr size_t kMaxXattrNameBytes = 255;         // XATTR_NAME_MAX
 constexpr size_t kMaxXattrValueBytes = 64 * 1024;  // XATTR_SIZE_MAX
-// A board has 512 MB. This is enough for LayerLimits::max_entries with ordinary names.
+// This bounds the tables of the pack, too. It is enough for LayerLimits::max_entries with ordinary names.
 constexpr size_t kMaxTreeBytes = 96 << 20;
 constexpr size_t kTreeElementBytes = 144;  // of a name with its inode, or of an attribute
 
@@ -60,7 +60,9 @@ Error with_entry_path(const TarEntry& entry, const Error& error) {
 
 }  // namespace
 
-LayerTree::LayerTree() : inodes_{Inode{.mode = S_IFDIR | 0755}} {}
+LayerTree::LayerTree(std::string scratch_dir) : memory_(std::move(scratch_dir)) {
+  inodes_.push_back({.mode = S_IFDIR | 0755});
+}
 
 Status LayerTree::read(TarReader& tar, const LayerLimits& limits, const ReadContent& read_content) {
   const auto read_entry = [&](const TarEntry& entry) -> Status {
@@ -71,6 +73,7 @@ Status LayerTree::read(TarReader& tar, const LayerLimits& limits, const ReadCont
       return over_limit("the layer unpacks to more than " + std::to_string(limits.max_bytes >> 20) +
                         " MiB");
     stats_.content_bytes += entry.size;
+    ScratchMemory::note_access();
     ES_TRY(const InodeId file, add(entry));
     return inodes_[file].size == 0 ? Status() : read_content(entry, inodes_[file].first_extent);
   };
@@ -146,7 +149,7 @@ Result<LayerTree::InodeId> LayerTree::add_file(const Key& name, const TarEntry& 
     if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
       return invalid("a link without a target");
     ES_CHECK(account_memory(entry.target.size()));
-    link_targets_[id] = entry.target;
+    link_targets_[id] = memory_.copy(entry.target);
   } else if (!S_ISFIFO(inode.mode)) {
     if (entry.device_major >> 12 != 0 || entry.device_minor >> 20 != 0)
       return invalid("a device has a number that Linux does not have");
@@ -189,17 +192,17 @@ Result<LayerTree::InodeId> LayerTree::create(const Key& name, uint32_t mode) {
 Status LayerTree::link(const Key& name, InodeId id) {
   // An entry there could change the files of other layers.
   if (name.first == kRoot && name.second == kObjectsDirectory)
-    return invalid("the name /" + name.second + " is reserved for edgeswarm");
+    return invalid("the name /" + std::string(name.second) + " is reserved for edgeswarm");
   ES_CHECK(account_memory(name.second.size()));
-  children_[name] = id;
+  children_[{name.first, memory_.copy(name.second)}] = id;
   return {};
 }
 
-// Returns the parent and the last name of a cleaned path that is not empty.
-Result<LayerTree::Key> LayerTree::locate(const std::string& path, Missing missing) {
+// Returns the parent and the last name of a cleaned path that is not empty. The name points into it.
+Result<LayerTree::Key> LayerTree::locate(std::string_view path, Missing missing) {
   Ancestors ancestors{kRoot};
   size_t links = 0;
-  ES_CHECK(descend(ancestors, parent_path(path), missing, links));
+  ES_CHECK(descend(ancestors, parent_path(std::string(path)), missing, links));
   return Key{ancestors.back(), path.substr(path.rfind('/') + 1)};
 }
 
@@ -212,6 +215,7 @@ Status LayerTree::descend(Ancestors& ancestors, std::string_view path, Missing m
     if (part == "." || part == "..") continue;
     if (ancestors.size() >= RootedDir::kMaxDepth)
       return invalid("a path has more than " + std::to_string(RootedDir::kMaxDepth) + " parts");
+    ScratchMemory::note_access();
     const Key name{ancestors.back(), part};
     const auto found = children_.find(name);
     if (found == children_.end() || is_whiteout(inodes_[found->second])) {
@@ -243,7 +247,7 @@ Status LayerTree::set_metadata(InodeId id, const TarEntry& entry) {
     if (key.size() > kMaxXattrNameBytes || value.size() > kMaxXattrValueBytes)
       return invalid("an extended attribute is too long");
     ES_CHECK(account_memory(key.size() + value.size()));
-    xattrs_[{id, key}] = value;
+    xattrs_[{id, memory_.copy(key)}] = memory_.copy(value);
   }
   return {};
 }
@@ -251,19 +255,20 @@ Status LayerTree::set_metadata(InodeId id, const TarEntry& entry) {
 // Call this for each element that is added. `bytes`: of its texts.
 Status LayerTree::account_memory(size_t bytes) {
   memory_bytes_ += kTreeElementBytes + bytes;
-  if (memory_bytes_ <= kMaxTreeBytes) return {};
+  if (memory_bytes_ <= kMaxTreeBytes) return memory_.status();
   return over_limit("the names and attributes of the layer take more than " +
                     std::to_string(kMaxTreeBytes >> 20) + " MiB");
 }
 
-std::vector<uint32_t> LayerTree::count_names() const {
-  std::vector<uint32_t> counts(inodes_.size());
+const ScratchVector<uint32_t>& LayerTree::count_names() const {
+  auto& counts = make_in<ScratchVector<uint32_t>>(memory_);
+  counts.resize(inodes_.size());
   for (std::vector<InodeId> pending{kRoot}; !pending.empty();) {
     const InodeId directory = pending.back();
     pending.pop_back();
     for (const auto& [name, child] : children(directory)) {
       ++counts[child];
-      if (S_ISDIR(inodes_[child].mode)) pending.push_back(child);
+      if (S_ISDIR(inode(child).mode)) pending.push_back(child);
     }
   }
   return counts;

@@ -19,6 +19,7 @@
 
 #include "core/base/result.h"
 #include "platform/linux/layers/layer_limits.h"
+#include "platform/linux/layers/scratch_memory.h"
 #include "platform/linux/layers/tar_reader.h"
 
 namespace es::layers {
@@ -49,25 +50,31 @@ class LayerTree {
   // Reads the next file's content from the TarReader.
   using ReadContent = std::function<Status(const TarEntry&, uint32_t first_extent)>;
 
-  // Makes a tree with an empty root.
-  LayerTree();
+  // Makes a tree with an empty root. `scratch_dir`: see ScratchMemory.
+  explicit LayerTree(std::string scratch_dir = {});
   // Reads all entries, and calls `read_content` for each regular file that is not empty. Errors:
   // kInvalid and kLimit with the entry's name; those of the source and of `read_content`.
   Status read(TarReader& tar, const LayerLimits& limits, const ReadContent& read_content);
   void make_opaque(InodeId directory);
 
-  const Inode& inode(InodeId id) const { return inodes_[id]; }
+  const Inode& inode(InodeId id) const {
+    ScratchMemory::note_access();
+    return inodes_[id];
+  }
   // These two return pairs of {id, name} and of the child or value, ordered by the name's bytes.
   auto children(InodeId id) const { return range_of(children_, id); }
   auto xattrs(InodeId id) const { return range_of(xattrs_, id); }
   // Pre: it is a symbolic link.
-  const std::string& link_target(InodeId id) const { return link_targets_.at(id); }
+  std::string_view link_target(InodeId id) const { return link_targets_.at(id); }
   // Returns the number of names of each inode, by its ID.
-  std::vector<uint32_t> count_names() const;
+  const ScratchVector<uint32_t>& count_names() const;
+  // For further tables that grow with the tree, and end with it.
+  ScratchMemory& memory() const { return memory_; }
   LayerStats stats() const { return stats_; }
 
  private:
-  using Key = std::pair<InodeId, std::string>;
+  using Key = std::pair<InodeId, std::string_view>;
+  using Inodes = std::deque<Inode, ScratchAllocator<Inode>>;
   using Ancestors = std::vector<InodeId>;  // the root first
   enum class Missing : bool { kRefused, kCreated };
 
@@ -84,15 +91,17 @@ class LayerTree {
   Result<InodeId> make_directory(const Key& name);
   Result<InodeId> create(const Key& name, uint32_t mode);
   Status link(const Key& name, InodeId id);
-  Result<Key> locate(const std::string& path, Missing missing);
+  Result<Key> locate(std::string_view path, Missing missing);
   Status descend(Ancestors& ancestors, std::string_view path, Missing missing, size_t& links);
   Status set_metadata(InodeId id, const TarEntry& entry);
   Status account_memory(size_t bytes);
 
-  std::deque<Inode> inodes_;  // also those that have lost their names
-  std::map<Key, InodeId> children_;
-  std::map<Key, std::string> xattrs_;
-  std::map<InodeId, std::string> link_targets_;
+  mutable ScratchMemory memory_;               // It also has all texts of the maps.
+  Inodes& inodes_ = make_in<Inodes>(memory_);  // also those that have lost their names
+  ScratchMap<Key, InodeId>& children_ = make_in<ScratchMap<Key, InodeId>>(memory_);
+  ScratchMap<Key, std::string_view>& xattrs_ = make_in<ScratchMap<Key, std::string_view>>(memory_);
+  ScratchMap<InodeId, std::string_view>& link_targets_ =
+      make_in<ScratchMap<InodeId, std::string_view>>(memory_);
   uint32_t extent_count_ = 0;
   timespec last_modified_{};  // of the present entry
   size_t memory_bytes_ = 0;

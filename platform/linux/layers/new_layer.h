@@ -11,16 +11,18 @@
 namespace es::layers {
 
 struct NewLayer {
-  NewLayer() = default;
+  // `temporary_dir`: that of the store.
+  explicit NewLayer(std::string temporary_dir = {}) : scratch_dir(std::move(temporary_dir)) {}
   NewLayer(const NewLayer&) = delete;
   NewLayer& operator=(const NewLayer&) = delete;
   ~NewLayer();
 
   PackId pack = 0;
-  std::string pack_path;    // empty: not created yet, or in the store
-  std::string recipe_path;  // in the store's temporary directory, like the next one
-  std::string directory;    // exists only if the layer needs a plain directory
-  const std::shared_ptr<ExtentTable> extents = std::make_shared<ExtentTable>();
+  std::string pack_path;          // empty: not created yet, or in the store
+  std::string recipe_path;        // in the store's temporary directory, like the next one
+  std::string directory;          // exists only if the layer needs a plain directory
+  const std::string scratch_dir;  // see ScratchMemory
+  const std::shared_ptr<ExtentTable> extents = std::make_shared<ExtentTable>(scratch_dir);
 };
 
 // A new layer that pack_blob() has written.

@@ -27,17 +27,24 @@ std::string pack_name(PackId pack) {
   return name;
 }
 
+Status ExtentTable::status() const {
+  const std::lock_guard lock(mutex_);
+  return memory_.status();
+}
+
 uint32_t ExtentTable::size() const {
   const std::lock_guard lock(mutex_);
   return static_cast<uint32_t>(extents_.size());
 }
 
 Extent ExtentTable::get(uint32_t number) const {
+  ScratchMemory::note_access();
   const std::lock_guard lock(mutex_);
   return number < extents_.size() ? extents_[number] : Extent();
 }
 
 void ExtentTable::put(uint32_t number, const Extent& extent) {
+  ScratchMemory::note_access();
   const std::lock_guard lock(mutex_);
   if (number == extents_.size()) extents_.emplace_back();
   extents_.at(number) = extent;

@@ -15,6 +15,7 @@
 
 #include "core/base/fields.h"
 #include "core/base/result.h"
+#include "platform/linux/layers/scratch_memory.h"
 #include "platform/linux/layers/segment.h"
 #include "platform/linux/os/file_handle.h"
 
@@ -75,6 +76,10 @@ inline uint32_t block_checksum(std::string_view stored) {
 // The extents of a layer that is being written. Several threads may use it.
 class ExtentTable {
  public:
+  // `scratch_dir`: see ScratchMemory.
+  explicit ExtentTable(std::string scratch_dir = {}) : memory_(std::move(scratch_dir)) {}
+
+  Status status() const;  // see ScratchMemory
   uint32_t size() const;
   // Returns an extent without a position if `number` is not below size().
   Extent get(uint32_t number) const;
@@ -83,7 +88,9 @@ class ExtentTable {
 
  private:
   mutable std::mutex mutex_;
-  std::deque<Extent> extents_;  // guarded by mutex_
+  using Extents = std::deque<Extent, ScratchAllocator<Extent>>;
+  ScratchMemory memory_;  // guarded by mutex_, like the extents
+  Extents& extents_ = make_in<Extents>(memory_);
 };
 
 // Reads from the packs in one directory. It holds up to 32 descriptors, and 400 KiB.

@@ -93,10 +93,11 @@ Status try_pack_mount(const std::string& point) {
     return unsupported("overlayfs has no metacopy");
   LayerTree tree;
   tree.make_opaque(LayerTree::kRoot);
-  const SquashfsTables pack = make_squashfs_tables(tree, {}, 0, kSuperblockBytes);
+  const SquashfsTables pack = make_squashfs_tables(tree, ExtentTable(), 0, kSuperblockBytes);
+  std::string bytes = pack.superblock;
+  for (const std::string_view piece : pack.tables) bytes += piece;
   const os::FileHandle file = os::open_memory_file();
-  if (!os::write_all(file.get(), pack.superblock + pack.tables))
-    return os::os_error("cannot write a test file");
+  if (!os::write_all(file.get(), bytes)) return os::os_error("cannot write a test file");
   const auto device = attach_loop_device(file.get());
   const Status mounted = device.ok() ? mount_device(*device, point) : device.error();
   if (!mounted.ok()) return unsupported(mounted.error().message);

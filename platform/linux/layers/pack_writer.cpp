@@ -65,12 +65,16 @@ Result<PackWriter::Finished> PackWriter::finish(const LayerTree& tree) {
   thread_.join();
   ES_CHECK(written_);
   const SquashfsTables end = make_squashfs_tables(tree, extents_, pack_, position_);
-  ES_CHECK(append(end.tables));
-  if (pwrite(file_, end.superblock.data(), kSuperblockBytes, 0) != kSuperblockBytes)
-    return os::os_error("cannot write");
+  ES_CHECK(tree.memory().status());
   Checksum checksum;
   checksum.add(end.superblock);
-  checksum.add(end.tables);
+  for (const std::string_view piece : end.tables) {
+    ScratchMemory::note_access();
+    checksum.add(piece);
+    ES_CHECK(append(piece));
+  }
+  if (pwrite(file_, end.superblock.data(), kSuperblockBytes, 0) != kSuperblockBytes)
+    return os::os_error("cannot write");
   return Finished{checksum.value(), end.is_exact};
 }
 

@@ -7,7 +7,9 @@
 #include <bit>
 #include <cinttypes>
 #include <cstdio>
-#include <map>
+#include <optional>
+#include <span>
+#include <utility>
 #include <vector>
 
 namespace es::layers {
@@ -63,13 +65,25 @@ std::string size_word_of(const Extent& extent) {
   return le32(extent.stored_bytes | (is_raw ? kUncompressedData : 0));
 }
 
+// Bytes that lie in the memory of a tree.
+struct Pieces {
+  std::vector<std::string_view> all;
+  uint64_t size_bytes = 0;
+
+  void add(std::string_view kept) {
+    all.push_back(kept);
+    size_bytes += kept.size();
+  }
+};
+
 // A table of records, which may cross the borders of its compressed blocks.
 class MetadataTable {
  public:
-  explicit MetadataTable(BlockCompressor& compressor) : compressor_(&compressor) {}
+  MetadataTable(BlockCompressor& compressor, ScratchMemory& memory)
+      : compressor_(&compressor), memory_(&memory) {}
 
   // Returns the reference to the next record: the position of its block, and 16 bits of offset.
-  uint64_t reference() const { return uint64_t{blocks_.size()} << 16 | open_.size(); }
+  uint64_t reference() const { return blocks_.size_bytes << 16 | open_.size(); }
   void add(std::string_view record) {
     while (!record.empty()) {
       const std::string_view part = record.substr(0, kMetadataBlockBytes - open_.size());
@@ -80,33 +94,33 @@ class MetadataTable {
   }
 
   // Appends the table to `tables`, which begin at `base` in the file. Returns its position.
-  uint64_t write(std::string& tables, uint64_t base) {
+  uint64_t write(Pieces& tables, uint64_t base) {
     if (!open_.empty()) close_block();
-    const uint64_t position = base + tables.size();
-    tables += std::exchange(blocks_, {});
+    const uint64_t position = base + tables.size_bytes;
+    for (const std::string_view block : blocks_.all) tables.add(block);
     return position;
   }
   // Also appends `header` and the positions of the blocks. Returns the position of the header.
-  uint64_t write_with_index(std::string& tables, uint64_t base, std::string_view header = {}) {
-    const uint64_t position = write(tables, base);
-    const uint64_t index_position = base + tables.size();
-    tables += header;
-    for (const size_t start : starts_) tables += le64(position + start);
-    return index_position;
+  uint64_t write_with_index(Pieces& tables, uint64_t base, std::string header = {}) {
+    uint64_t position = write(tables, base);
+    for (const std::string_view block : blocks_.all)
+      header += le64(std::exchange(position, position + block.size()));
+    tables.add(memory_->copy(header));
+    return position;
   }
 
  private:
   void close_block() {
     const std::string_view frame = compressor_->compress(open_);
-    starts_.push_back(blocks_.size());
-    blocks_ += le16(frame.empty() ? open_.size() | kUncompressedMetadata : frame.size());
-    blocks_ += frame.empty() ? open_ : frame;
+    std::string block = le16(frame.empty() ? open_.size() | kUncompressedMetadata : frame.size());
+    block += frame.empty() ? open_ : frame;
+    if (memory_->status().ok()) blocks_.add(memory_->copy(block));  // The caller checks that.
     open_.clear();
   }
 
   BlockCompressor* compressor_;
-  std::string blocks_;
-  std::vector<size_t> starts_;  // in `blocks_`
+  ScratchMemory* memory_;
+  Pieces blocks_;
   std::string open_;
 };
 
@@ -119,21 +133,24 @@ class TableWriter {
 
  private:
   using Inode = LayerTree::Inode;
+  // The inode whose attributes something has; nothing for one that is not in the tree.
+  using Source = std::optional<LayerTree::InodeId>;
   using Xattrs = std::vector<std::pair<std::string_view, std::string>>;
   struct Written {
     uint64_t reference = 0;
     uint32_t number = 0;
     InodeType type = kDirectoryType;
   };
-  using Entries = std::vector<std::pair<std::string, Written>>;  // ordered by name
+  using Entry = std::pair<std::string_view, Written>;
+  using Entries = ScratchVector<Entry>;  // ordered by name
 
   Written write_tree(LayerTree::InodeId id, uint32_t parent);
   Written write_objects(uint32_t parent);
   Written write_directory(const Inode& inode, uint32_t number, uint32_t parent,
-                          const Entries& entries, const Xattrs& xattrs = {});
-  Written write_file(const Inode& inode, uint32_t links, Xattrs xattrs);
+                          std::span<const Entry> entries, Source source = {});
+  Written write_file(const Inode& inode, uint32_t links, Source source);
   Written write_inode(const Inode& inode, uint32_t number, const std::string& body);
-  uint32_t add_xattrs(const Xattrs& xattrs);
+  uint32_t add_xattrs(Source source, const Xattrs& more = {});
   uint32_t fragment_of(const Extent& extent);
   size_t index_of_id(uint32_t id);
   uint32_t next_number() { return ++inode_count_; }
@@ -141,17 +158,20 @@ class TableWriter {
   const LayerTree& tree_;
   const ExtentTable& extents_;
   const PackId pack_;
-  const std::vector<uint32_t> name_counts_;
+  const ScratchVector<uint32_t>& name_counts_;
+  ScratchMemory& memory_ = tree_.memory();
   BlockCompressor compressor_;
-  MetadataTable inodes_{compressor_};
-  MetadataTable directories_{compressor_};
-  MetadataTable fragments_{compressor_};
-  MetadataTable ids_{compressor_};
-  MetadataTable xattrs_{compressor_};
-  MetadataTable xattr_ids_{compressor_};
-  std::map<LayerTree::InodeId, Written> hard_links_;
-  std::map<uint64_t, uint32_t> fragment_indexes_;  // by position
-  std::map<uint32_t, size_t> id_indexes_;
+  MetadataTable inodes_{compressor_, memory_};
+  MetadataTable directories_{compressor_, memory_};
+  MetadataTable fragments_{compressor_, memory_};
+  MetadataTable ids_{compressor_, memory_};
+  MetadataTable xattrs_{compressor_, memory_};
+  MetadataTable xattr_ids_{compressor_, memory_};
+  using HardLinks = ScratchMap<LayerTree::InodeId, Written>;
+  using Indexes = ScratchMap<uint64_t, uint32_t>;
+  HardLinks& hard_links_ = make_in<HardLinks>(memory_);
+  Indexes& fragment_indexes_ = make_in<Indexes>(memory_);  // by position
+  Indexes& id_indexes_ = make_in<Indexes>(memory_);
   uint32_t inode_count_ = 0;
   uint32_t xattr_count_ = 0;
   bool is_exact_ = true;
@@ -164,33 +184,39 @@ size_t TableWriter::index_of_id(uint32_t id) {
     return 0;
   }
   ids_.add(le32(id));
-  return id_indexes_.emplace(id, id_indexes_.size()).first->second;
+  return id_indexes_.emplace(id, static_cast<uint32_t>(id_indexes_.size())).first->second;
 }
 
 uint32_t TableWriter::fragment_of(const Extent& extent) {
-  const auto [found, is_new] =
-      fragment_indexes_.emplace(extent.position, static_cast<uint32_t>(fragment_indexes_.size()));
+  const auto [found, is_new] = fragment_indexes_.try_emplace(
+      extent.position, static_cast<uint32_t>(fragment_indexes_.size()));
   if (is_new) fragments_.add(le64(extent.position) + size_word_of(extent) + le32(0));
   return found->second;
 }
 
-uint32_t TableWriter::add_xattrs(const Xattrs& xattrs) {
+uint32_t TableWriter::add_xattrs(Source source, const Xattrs& more) {
   constexpr std::string_view kPrefixes[] = {"user.", "trusted.", "security."};  // by their codes
   const uint64_t reference = xattrs_.reference();
   size_t count = 0;
   size_t bytes = 0;
-  for (const auto& [key, value] : xattrs) {
+  const auto add = [&](std::string_view key, std::string_view value) {
+    ScratchMemory::note_access();
     const auto* prefix = std::ranges::find(kPrefixes, key.substr(0, key.find('.') + 1));
     if (prefix == std::end(kPrefixes)) {
       is_exact_ = false;
-      continue;
+      return;
     }
     const std::string name(key.substr(prefix->size()));
     xattrs_.add(le16(static_cast<size_t>(prefix - kPrefixes)) + le16(name.size()) + name +
-                le32(value.size()) + value);
+                le32(value.size()));
+    xattrs_.add(value);
     ++count;
     bytes += key.size() + 1 + value.size();
+  };
+  if (source) {
+    for (const auto& [key, value] : tree_.xattrs(*source)) add(key.second, value);
   }
+  for (const auto& [key, value] : more) add(key, value);
   if (count == 0) return kNoIndex;
   xattr_ids_.add(le64(reference) + le32(count) + le32(bytes));
   return xattr_count_++;
@@ -209,10 +235,11 @@ TableWriter::Written TableWriter::write_inode(const Inode& inode, uint32_t numbe
 }
 
 // A stub consists of holes. overlayfs takes its attributes, and the content of the object.
-TableWriter::Written TableWriter::write_file(const Inode& inode, uint32_t links, Xattrs xattrs) {
+TableWriter::Written TableWriter::write_file(const Inode& inode, uint32_t links, Source source) {
   const Extent first = inode.size == 0 ? Extent{.pack = pack_} : extents_.get(inode.first_extent);
   const bool is_stub = first.pack != pack_;
   const bool is_in_fragment = !is_stub && inode.size > 0 && inode.size < kPackBlockBytes;
+  Xattrs xattrs;
   if (is_stub) {
     xattrs.emplace_back("trusted.overlay.metacopy", "");
     xattrs.emplace_back("trusted.overlay.redirect", "/" + std::string(kObjectsDirectory) + "/" +
@@ -226,25 +253,28 @@ TableWriter::Written TableWriter::write_file(const Inode& inode, uint32_t links,
   const uint32_t fragment = is_in_fragment ? fragment_of(first) : kNoIndex;
   const std::string body = le64(is_stub || is_in_fragment ? 0 : first.position) + le64(inode.size) +
                            le64(0) + le32(links) + le32(fragment) +
-                           le32(is_in_fragment ? first.offset : 0) + le32(add_xattrs(xattrs));
+                           le32(is_in_fragment ? first.offset : 0) +
+                           le32(add_xattrs(source, xattrs));
   return write_inode(inode, next_number(), body + sizes);
 }
 
 // The entries after a header have their inodes in one block, and numbers that are close. The index
 // names a header in each block of the listing, so that a lookup decompresses only that one.
 TableWriter::Written TableWriter::write_directory(const Inode& inode, uint32_t number,
-                                                  uint32_t parent, const Entries& entries,
-                                                  const Xattrs& xattrs) {
+                                                  uint32_t parent, std::span<const Entry> entries,
+                                                  Source source) {
   const uint64_t start = directories_.reference();
   uint64_t indexed_block = start >> 16;
   std::string index;
   size_t index_count = 0;
   size_t listed_bytes = 0;
+  size_t subdirectories = 0;
   for (auto entry = entries.begin(); entry != entries.end();) {
     const Written& base = entry->second;
     if (const uint64_t block = directories_.reference() >> 16; block != indexed_block) {
       indexed_block = block;
-      index += le32(listed_bytes) + le32(block) + le32(entry->first.size() - 1) + entry->first;
+      index += le32(listed_bytes) + le32(block) + le32(entry->first.size() - 1);
+      index += entry->first;
       ++index_count;
     }
     std::string run;
@@ -254,18 +284,19 @@ TableWriter::Written TableWriter::write_directory(const Inode& inode, uint32_t n
       const int64_t distance = int64_t{child.number} - base.number;
       if (child.reference >> 16 != base.reference >> 16 || std::abs(distance) > INT16_MAX) break;
       run += le16(child.reference) + le16(static_cast<uint64_t>(distance)) + le16(child.type) +
-             le16(name.size() - 1) + name;
+             le16(name.size() - 1);
+      run += name;
+      subdirectories += child.type == kDirectoryType ? 1 : 0;
+      ScratchMemory::note_access();
     }
     run.insert(0, le32(count - 1) + le32(base.reference >> 16) + le32(base.number));
     directories_.add(run);
     listed_bytes += run.size();
   }
-  const auto subdirectories = static_cast<size_t>(std::ranges::count_if(
-      entries, [](const auto& entry) { return entry.second.type == kDirectoryType; }));
   // The link count and the size include "." and "..".
   return write_inode(inode, number,
                      le32(subdirectories + 2) + le32(listed_bytes + 3) + le32(start >> 16) +
-                         le32(parent) + le16(index_count) + le16(start) + le32(add_xattrs(xattrs)) +
+                         le32(parent) + le16(index_count) + le16(start) + le32(add_xattrs(source)) +
                          index);
 }
 
@@ -273,26 +304,31 @@ TableWriter::Written TableWriter::write_directory(const Inode& inode, uint32_t n
 TableWriter::Written TableWriter::write_tree(LayerTree::InodeId id, uint32_t parent) {
   if (const auto found = hard_links_.find(id); found != hard_links_.end()) return found->second;
   const Inode& inode = tree_.inode(id);
-  Xattrs xattrs;
-  for (const auto& [key, value] : tree_.xattrs(id)) xattrs.emplace_back(key.second, value);
   if (S_ISDIR(inode.mode)) {
     const uint32_t number = next_number();
-    Entries entries;
+    size_t count = 0;
+    for ([[maybe_unused]] const auto& child : tree_.children(id)) {
+      ScratchMemory::note_access();
+      ++count;
+    }
+    Entries entries(memory_);
+    entries.reserve(count);
     for (const auto& [key, child] : tree_.children(id))
       entries.emplace_back(key.second, write_tree(child, number));
-    return write_directory(inode, number, parent, entries, xattrs);
+    return write_directory(inode, number, parent, entries, id);
   }
   const uint32_t links = name_counts_[id];
   Written written;
   if (S_ISREG(inode.mode)) {
-    written = write_file(inode, links, std::move(xattrs));
+    written = write_file(inode, links, id);
   } else {
     std::string body = le32(links);
-    if (S_ISLNK(inode.mode)) body += le32(tree_.link_target(id).size()) + tree_.link_target(id);
+    if (S_ISLNK(inode.mode))
+      body += le32(tree_.link_target(id).size()).append(tree_.link_target(id));
     if (S_ISBLK(inode.mode) || S_ISCHR(inode.mode))  // as new_encode_dev() of Linux
       body += le32((inode.device_minor & 0xff) | inode.device_major << 8 |
                    (inode.device_minor & ~0xffu) << 12);
-    written = write_inode(inode, next_number(), body + le32(add_xattrs(xattrs)));
+    written = write_inode(inode, next_number(), body + le32(add_xattrs(id)));
   }
   if (links > 1) hard_links_[id] = written;
   return written;
@@ -305,16 +341,18 @@ TableWriter::Written TableWriter::write_objects(uint32_t parent) {
   const uint32_t layer = next_number();
   const uint32_t all_packs = next_number();
   const uint32_t this_pack = next_number();
-  Entries objects;
+  Entries objects(memory_);
+  objects.reserve(std::min<size_t>(extents_.size(), name_counts_.size()));
   for (uint32_t number = 0, count = extents_.size(); number < count; ++number) {
     const Extent extent = extents_.get(number);
     if (extent.file_bytes == 0 || extent.pack != pack_) continue;
     const Inode object{.mode = S_IFREG | 0400, .first_extent = number, .size = extent.file_bytes};
-    objects.emplace_back(object_name(number), write_file(object, 1, {}));
+    objects.emplace_back(memory_.copy(object_name(number)), write_file(object, 1, {}));
   }
-  Written written = write_directory(directory, this_pack, all_packs, objects);
-  written = write_directory(directory, all_packs, layer, {{pack_name(pack_), written}});
-  return write_directory(directory, layer, parent, {{std::string(kObjectsDirectory), written}});
+  const Entry pack{memory_.copy(pack_name(pack_)),
+                   write_directory(directory, this_pack, all_packs, objects)};
+  const Entry packs{kObjectsDirectory, write_directory(directory, all_packs, layer, {&pack, 1})};
+  return write_directory(directory, layer, parent, {&packs, 1});
 }
 
 SquashfsTables TableWriter::write(uint64_t position) {
@@ -322,13 +360,13 @@ SquashfsTables TableWriter::write(uint64_t position) {
   constexpr uint16_t kZstd = 6;
   constexpr size_t kDeviceBlockBytes = 4 << 10;
   const uint32_t root_number = next_number();
-  const Entries layers{{std::string(kObjectsLayer), write_objects(root_number)},
-                       {std::string(kTreeLayer), write_tree(LayerTree::kRoot, root_number)}};
+  const Entry layers[] = {{kObjectsLayer, write_objects(root_number)},
+                          {kTreeLayer, write_tree(LayerTree::kRoot, root_number)}};
   const Written root =
       write_directory({.mode = S_IFDIR | 0700}, root_number, inode_count_ + 1, layers);
 
   // The kernel checks that the tables have this order.
-  std::string tables;
+  Pieces tables;
   const uint64_t inodes_at = inodes_.write(tables, position);
   const uint64_t directories_at = directories_.write(tables, position);
   const uint64_t fragments_at = fragments_.write_with_index(tables, position);
@@ -338,8 +376,8 @@ SquashfsTables TableWriter::write(uint64_t position) {
     const std::string header = le64(xattrs_.write(tables, position)) + le32(xattr_count_) + le32(0);
     xattrs_at = xattr_ids_.write_with_index(tables, position, header);
   }
-  const uint64_t end = position + tables.size();
-  tables.append(static_cast<size_t>(-end % kDeviceBlockBytes), '\0');
+  const uint64_t end = position + tables.size_bytes;
+  tables.add(memory_.copy(std::string(static_cast<size_t>(-end % kDeviceBlockBytes), '\0')));
   // It has no time, no flags, the version 4.0, and no table for exports.
   std::string superblock = le32(kMagic) + le32(inode_count_) + le32(0) + le32(kPackBlockBytes) +
                            le32(fragment_indexes_.size()) + le16(kZstd) +
@@ -348,7 +386,7 @@ SquashfsTables TableWriter::write(uint64_t position) {
                            le64(end) + le64(ids_at) + le64(xattrs_at) + le64(inodes_at) +
                            le64(directories_at) + le64(fragments_at) + le64(kNoTable);
   ES_ASSERT(superblock.size() == kSuperblockBytes);
-  return {std::move(superblock), std::move(tables), is_exact_};
+  return {std::move(superblock), std::move(tables.all), is_exact_};
 }
 
 }  // namespace

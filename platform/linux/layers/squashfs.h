@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "platform/linux/layers/layer_tree.h"
 #include "platform/linux/layers/pack.h"
@@ -32,7 +33,8 @@ class BlockCompressor {
 
 struct SquashfsTables {
   std::string superblock;  // kSuperblockBytes
-  std::string tables;      // they end at a multiple of 4 KiB in the file
+  // In pieces, which end with the tree. They end at a multiple of 4 KiB in the file.
+  std::vector<std::string_view> tables;
   // False if SquashFS cannot express the tree: it has no ACLs, and at most 65,535 users and groups.
   bool is_exact = true;
 };

@@ -50,7 +50,8 @@ void copy_xattrs(archive_entry* from, TarEntry& to) {
 
 }  // namespace
 
-TarReader::TarReader(ByteSource& from) : from_(&from), reader_(archive_read_new()) {
+TarReader::TarReader(ByteSource& from, uint64_t max_header_bytes)
+    : from_(&from), max_header_bytes_(max_header_bytes), reader_(archive_read_new()) {
   ES_ASSERT(reader_ != nullptr);
   archive_read_support_format_tar(reader_);
 }
@@ -59,7 +60,12 @@ TarReader::~TarReader() { archive_read_free(reader_); }
 
 ssize_t TarReader::read(archive* reader, void* self, const void** bytes) {
   auto* tar = static_cast<TarReader*>(self);
-  auto chunk = tar->from_->next();
+  const uint64_t header_bytes =
+      tar->delivered_bytes_ - tar->header_start_.value_or(tar->delivered_bytes_);
+  auto chunk = header_bytes <= tar->max_header_bytes_
+                   ? tar->from_->next()
+                   : over_limit("the attributes of a file take more than " +
+                                std::to_string(tar->max_header_bytes_ >> 10) + " KiB");
   if (!chunk.ok()) {
     tar->source_error_ = chunk.error();
     archive_set_error(reader, EIO, "source failed");
@@ -89,9 +95,13 @@ Result<bool> TarReader::next(TarEntry& out) {
     const int code = archive_read_open(reader_, this, nullptr, read, nullptr);
     if (delivered_bytes_ == 0 && !source_error_) return false;
     if (code != ARCHIVE_OK) return last_error();
+  } else if (archive_read_data_skip(reader_) < ARCHIVE_WARN) {
+    return last_error();
   }
   archive_entry* entry = nullptr;
+  header_start_ = static_cast<uint64_t>(archive_filter_bytes(reader_, 0));
   const int code = archive_read_next_header(reader_, &entry);
+  header_start_.reset();
   if (code == ARCHIVE_EOF) return false;
   // libarchive warns about names that the daemon's locale, "C", cannot display. Their bytes stay
   // unchanged.

@@ -42,6 +42,10 @@ struct TarEntry {
   uint64_t offset = 0;  // of the content in the archive; 0: it has holes
 };
 
+// libarchive holds all headers of an entry in memory, at many times their size. This is enough for
+// some attributes of the largest size that Linux allows.
+constexpr uint64_t kMaxImageHeaderBytes = 256 << 10;
+
 class TarReader {
  public:
   // A chunk of a file's content, with its offset: the holes of a sparse file are left out.
@@ -50,13 +54,14 @@ class TarReader {
     std::string_view bytes;  // valid until the next call; empty at the end
   };
 
-  explicit TarReader(ByteSource& from);
+  // `max_header_bytes`: of one entry, with its attributes and its map of holes.
+  explicit TarReader(ByteSource& from, uint64_t max_header_bytes = UINT64_MAX);
   ~TarReader();
   TarReader(const TarReader&) = delete;
   TarReader& operator=(const TarReader&) = delete;
 
-  // Returns false at the end of the archive. Errors: kInvalid if this is not a tar archive; those
-  // of the source.
+  // Returns false at the end of the archive. Errors: kInvalid if this is not a tar archive; kLimit;
+  // those of the source.
   Result<bool> next(TarEntry& entry);
   // The content of the entry that next() returned last.
   Result<Chunk> content();
@@ -70,6 +75,8 @@ class TarReader {
   std::string_view missing_padding() const;
 
   ByteSource* from_;
+  const uint64_t max_header_bytes_;
+  std::optional<uint64_t> header_start_;  // while a header is read; counted like delivered_bytes_
   std::optional<Error> source_error_;
   archive* reader_;
   bool opened_ = false;

@@ -140,7 +140,7 @@ Result<PlannedImage> Planner::docker_image(const json::Json& entry) const {
 }
 
 Result<std::vector<PlannedImage>> Planner::from_docker_manifest(const std::string& text) const {
-  ES_TRY(const json::Json manifest, json::parse(text));
+  ES_TRY(const json::Json manifest, json::parse_image_document(text));
   if (!manifest.is_array() || manifest.empty())
     return invalid("manifest.json is not a list of images");
   if (manifest.size() > kMaxImages) return too_many_images();
@@ -179,7 +179,7 @@ Result<std::string> Planner::document(const std::string& digest) {
 
 Result<json::Json> Planner::json_document(const std::string& digest) {
   ES_TRY(const std::string text, document(digest));
-  return json::parse(text);
+  return json::parse_image_document(text);
 }
 
 Result<std::string> Planner::config_text(const json::Json& manifest) {
@@ -287,7 +287,7 @@ Result<std::string> name_of(const json::Json& descriptor) {
 }
 
 Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& text) {
-  ES_TRY(const json::Json index, json::parse(text));
+  ES_TRY(const json::Json index, json::parse_image_document(text));
   ES_TRY(const auto descriptors, json::objects_member(index, "manifests"));
   std::vector<NamedCandidates> groups;
   for (const json::Json* descriptor : descriptors) {
@@ -325,7 +325,7 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
 }
 
 Result<bool> references_index(const std::string& text) {
-  ES_TRY(const json::Json index, json::parse(text));
+  ES_TRY(const json::Json index, json::parse_image_document(text));
   ES_TRY(const auto descriptors, json::objects_member(index, "manifests"));
   for (const json::Json* descriptor : descriptors) {
     ES_TRY(const std::string type, json::text_member(*descriptor, "mediaType"));

@@ -65,7 +65,7 @@ Status follow(ImageSource& source, const std::string& digest, const Platform& no
   if (remote.planned.manifests.size() == kMaxManifestsInChain)
     return over_limit("the image indexes are nested too deeply");
   ES_TRY(std::string text, fetch_verified(source, &ImageSource::manifest, digest));
-  const json::Json document = json::parse(text).value_or({});
+  const json::Json document = json::parse_image_document(text).value_or({});
   const json::Json& version = json::member(document, "schemaVersion");
   if (version.is_null()) return apply_config(std::move(text), remote);
   if (version != 2)
@@ -95,7 +95,7 @@ Result<RemoteImage> describe_image(ImageSource& source, const std::string& diges
 
 Result<std::vector<Platform>> list_platforms(ImageSource& source, const std::string& digest) {
   ES_TRY(const std::string text, fetch_verified(source, &ImageSource::manifest, digest));
-  ES_TRY(const json::Json document, json::parse(text));
+  ES_TRY(const json::Json document, json::parse_image_document(text));
   ES_TRY(const std::vector<Candidate> candidates, read_candidates(document));
   if (!candidates.empty()) return platforms_of(candidates);
   ES_TRY(const RemoteImage remote, describe_image(source, digest, {}));

@@ -12,9 +12,9 @@
 
 namespace es::images {
 
-// For a manifest, index or configuration. The OCI distribution specification expects support for
-// manifests of 4 MB.
-constexpr size_t kMaxDocumentBytes = 4 << 20;
+// For a manifest, index or configuration. Real ones stay far below this. With the 4 MB that the OCI
+// distribution specification suggests, a few pulls would exceed the memory that images may take.
+constexpr size_t kMaxDocumentBytes = 1 << 20;
 
 struct LayerBlob {
   std::string diff_id;

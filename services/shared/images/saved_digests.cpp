@@ -34,14 +34,14 @@ std::vector<std::string> proof_of(const std::string& reference, const std::strin
     return json::text_at(descriptor, "/digest") == id;
   };
   const std::string text = find(reference.substr(reference.find('@') + 1));
-  const json::Json top = json::parse(text).value_or({});
+  const json::Json top = json::parse_image_document(text).value_or({});
   if (names_image(json::member(top, "config"))) return {text};
   size_t count = 0;
   for (const json::Json& descriptor : json::member(top, "manifests")) {
     if (names_image(descriptor)) return {text};  // an index of add_variants()
     if (++count > 2 * kMaxVariants) break;
     const std::string manifest = find(json::text_at(descriptor, "/digest"));
-    if (names_image(json::member(json::parse(manifest).value_or({}), "config")))
+    if (names_image(json::member(json::parse_image_document(manifest).value_or({}), "config")))
       return {text, manifest};
   }
   return {};
@@ -107,7 +107,8 @@ void load_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& 
   const auto listed = documents.find(kDigestsDocument);
   if (listed == documents.end()) return;
   const DocumentLookup find = lookup_in(documents);
-  const std::string encoded = json::text_at(json::parse(listed->second).value_or({}), "/Index");
+  const std::string encoded =
+      json::text_at(json::parse_image_document(listed->second).value_or({}), "/Index");
   const Index index = wire::decode<Index>(from_base64(encoded).value_or("")).value_or({});
   for (PlannedImage& planned : images) {
     const auto saved = std::ranges::find(index.images, planned.image.id, &IndexEntry::id);
@@ -120,7 +121,7 @@ void load_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& 
 void add_listed_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& images) {
   const auto listed = documents.find("index.json");
   if (listed == documents.end() || documents.contains(kDigestsDocument)) return;
-  const json::Json index = json::parse(listed->second).value_or({});
+  const json::Json index = json::parse_image_document(listed->second).value_or({});
   size_t count = 0;
   for (const json::Json& descriptor : json::member(index, "manifests")) {
     if (++count > kMaxSavedDigests) return;

@@ -16,7 +16,7 @@ constexpr size_t kMaxReusedIndexBytes = 64 << 10;
 
 bool lists_exactly(const std::string& text, const std::vector<Variant>& variants) {
   if (text.empty() || text.size() > kMaxReusedIndexBytes) return false;
-  const json::Json index = json::parse(text).value_or({});
+  const json::Json index = json::parse_image_document(text).value_or({});
   if (json::member(index, "schemaVersion") != 2 || index.contains("layers")) return false;
   size_t count = 0;
   for (const json::Json& descriptor : json::member(index, "manifests")) {

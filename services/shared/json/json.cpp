@@ -24,7 +24,9 @@ constexpr size_t kMaxValues = 500'000;  // in one text; limits memory to about 5
 // members with the same name by sorting.
 class DocumentBuilder {
  public:
-  bool has_too_many_values() const { return count_ > kMaxValues; }
+  explicit DocumentBuilder(size_t max_values) : max_values_(max_values) {}
+
+  bool has_too_many_values() const { return count_ > max_values_; }
   // Pre: the parser has succeeded.
   Json take() &&;
 
@@ -53,6 +55,7 @@ class DocumentBuilder {
   bool open();
   OpenContainer close();
 
+  const size_t max_values_;
   size_t count_ = 0;
   std::vector<Json> values_;       // of all open containers, the innermost last
   std::vector<std::string> keys_;  // of all open objects
@@ -81,7 +84,7 @@ std::vector<size_t> value_indexes(const std::string* names, size_t count) {
 }
 
 bool DocumentBuilder::push(Json value) {
-  if (++count_ > kMaxValues) return false;
+  if (++count_ > max_values_) return false;
   values_.push_back(std::move(value));
   return true;
 }
@@ -155,23 +158,29 @@ bool nested_too_deeply(std::string_view text) {
   return false;
 }
 
-Result<Json> parse_within(std::string_view text, size_t max_bytes, const char* max_text) {
+Result<Json> parse_within(std::string_view text, size_t max_bytes, const char* max_text,
+                          size_t max_values = kMaxValues) {
   if (text.size() > max_bytes)
     return over_limit(std::string("the JSON text is longer than ") + max_text);
   if (nested_too_deeply(text)) return invalid("the JSON text is nested deeper than 64 levels");
   // The parser treats a NUL byte as the end, and would ignore the text after it.
   if (text.find('\0') != std::string_view::npos)
     return invalid("the JSON text contains a NUL byte");
-  DocumentBuilder builder;
+  DocumentBuilder builder(max_values);
   if (Json::sax_parse(text.begin(), text.end(), &builder)) return std::move(builder).take();
   if (builder.has_too_many_values())
-    return over_limit("the JSON text has more than 500,000 values");
+    return over_limit("the JSON text has more than " + std::to_string(max_values / 1'000) +
+                      ",000 values");
   return invalid(text.empty() ? "the JSON text is empty" : "the text is not valid JSON");
 }
 
 }  // namespace
 
 Result<Json> parse(std::string_view text) { return parse_within(text, kMaxTextBytes, "4 MiB"); }
+Result<Json> parse_image_document(std::string_view text) {
+  constexpr size_t kMaxImageValues = 30'000;
+  return parse_within(text, kMaxTextBytes, "4 MiB", kMaxImageValues);
+}
 Result<Json> parse_response(std::string_view text) {
   return parse_within(text, kMaxResponseBytes, "8 MiB");
 }

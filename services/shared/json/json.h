@@ -21,6 +21,10 @@ constexpr int kMaxDepth = 64;
 // is too long or has too many values.
 Result<Json> parse(std::string_view text);
 
+// Like parse(), for a manifest, an index or the configuration of an image. It allows fewer values,
+// which take at most 3 MiB, because many pulls run at once.
+Result<Json> parse_image_document(std::string_view text);
+
 // Prints one line without spaces. Bytes that are not UTF-8 become U+FFFD: a task's error text may
 // contain any bytes.
 std::string print(const Json& value);

@@ -34,7 +34,7 @@ Result<std::string> fetch_token(WebClient& client, WebRequest request) {
   ES_TRY(const auto download, client.send(std::move(request)));
   if (!download->is_ok()) return error_from_response(download->status(), *download->next());
   ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenResponseBytes));
-  const json::Json response = json::parse(text).value_or({});
+  const json::Json response = json::parse_image_document(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
     const std::string token = json::text_member(response, name).value_or("");
     if (!token.empty()) return "Bearer " + token;
@@ -76,7 +76,7 @@ Result<std::string> authorization_for(WebClient& client, const Url& registry, Ch
 }
 
 Error error_from_response(int status, std::string_view response_body) {
-  const json::Json body = json::parse(response_body).value_or({});
+  const json::Json body = json::parse_image_document(response_body).value_or({});
   const auto errors = json::objects_member(body, "errors").value_or({});
   std::string text = errors.empty() ? "" : json::text_member(*errors[0], "message").value_or("");
   std::erase_if(text, [](unsigned char c) { return c < ' '; });

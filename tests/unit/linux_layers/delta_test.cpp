@@ -180,7 +180,10 @@ class ObservedSource final : public ByteSource {
     std::this_thread::yield();
     auto recipe = Recipe::open_unfinished(files_.recipe_path, files_.extents);
     if (!recipe.ok()) return;
-    const auto segment = SegmentReader({std::move(*recipe), store_.packs_dir()}, false).read(count);
+    const auto segment =
+        SegmentReader(std::make_unique<TarSplitReader>(std::move(*recipe), store_.packs_dir()),
+                      false)
+            .read(count);
     if (segment.ok()) {
       bytes += segment->bytes;
       ++count;
