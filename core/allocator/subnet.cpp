@@ -26,6 +26,9 @@ constexpr uint32_t kFirstDefaultAddress = 10u << 24 | 213u << 16;
 constexpr Subnet kReserved[] = {
     {0, 8}, {127u << 24, 8}, {169u << 24 | 254u << 16, 16}, {224u << 24, 3}};
 
+// Whose routes a new network avoids.
+enum class Routes : bool { kOfAllNodes, kOfManagers };
+
 struct ConnectedRange {
   Subnet subnet;
   std::string hostname;
@@ -33,8 +36,10 @@ struct ConnectedRange {
 
 // Returns a connected range of a node that overlaps with the subnet. Ranges of /8 or more are
 // ignored: a route to all of 10.0.0.0/8 does not mean that all of it is in use.
-std::optional<ConnectedRange> connected_range(const state::Draft& draft, const Subnet& subnet) {
+std::optional<ConnectedRange> connected_range(const state::Draft& draft, const Subnet& subnet,
+                                              Routes routes = Routes::kOfAllNodes) {
   for (const state::Ref<Node>& node : draft.nodes()) {
+    if (routes == Routes::kOfManagers && !node->manager) continue;
     for (const std::string& text : node->description.connected_ranges) {
       const auto range = parse_subnet(text);
       if (range && range->prefix_bits > kMinPrefixBits && range->overlaps(subnet))
@@ -45,7 +50,8 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
 }
 
 // Describes what the subnet overlaps with; empty if it is free.
-std::string find_overlap(const state::Draft& draft, const Subnet& subnet) {
+std::string find_overlap(const state::Draft& draft, const Subnet& subnet,
+                         Routes routes = Routes::kOfAllNodes) {
   for (const state::Ref<Network>& other : draft.all<Network>()) {
     if (subnet.overlaps(other->subnet))
       return "network " + other->spec.name + " (" + other->subnet.to_string() + ")";
@@ -55,7 +61,7 @@ std::string find_overlap(const state::Draft& draft, const Subnet& subnet) {
     if (address && subnet.contains(*address))
       return "the address of node " + node->description.hostname + " (" + node->address.ip + ")";
   }
-  if (const auto range = connected_range(draft, subnet))
+  if (const auto range = connected_range(draft, subnet, routes))
     return "network " + range->subnet.to_string() + " of node " + range->hostname;
   for (const auto& [network, addresses] : draft.base().addresses()) {
     const auto next = addresses.lower_bound(subnet.address);
@@ -85,7 +91,8 @@ Status check_unreserved(const Subnet& subnet) {
 
 // Searches from the range that contains `first` to the end of the pool.
 std::optional<Subnet> first_free_subnet(const state::Draft& draft, const NetworkPlan& plan,
-                                        const Subnet& pool, uint32_t first) {
+                                        const Subnet& pool, uint32_t first,
+                                        Routes routes = Routes::kOfAllNodes) {
   const bool is_chosen = !plan.chosen_pools.empty();
   const uint32_t step = 1u << (32 - plan.prefix_bits);
   // find_overlap() looks at all networks, so skip the ranges that they have.
@@ -97,10 +104,10 @@ std::optional<Subnet> first_free_subnet(const state::Draft& draft, const Network
     const Subnet candidate{static_cast<uint32_t>(address), plan.prefix_bits};
     if (const auto other = used.find(candidate.address); other != used.end())
       address = Subnet::around(other->second.last(), plan.prefix_bits).address;
-    else if (const auto range = connected_range(draft, candidate))
+    else if (const auto range = connected_range(draft, candidate, routes))
       address = Subnet::around(range->subnet.last(), plan.prefix_bits).address;
     else if ((is_chosen || !is_near_node(draft, candidate)) &&
-             find_overlap(draft, candidate).empty())
+             find_overlap(draft, candidate, routes).empty())
       return candidate;
   }
   return std::nullopt;
@@ -165,6 +172,13 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
   }
   for (const Subnet& pool : plan.pools()) {
     if (const auto found = first_free_subnet(draft, plan, pool, pool.address)) return *found;
+  }
+  // One worker with routes for the whole default pool must not stop each new network. `status` then
+  // names that worker and the overlap.
+  if (plan.chosen_pools.empty()) {
+    const auto found = first_free_subnet(draft, plan, plan.pools().front(), kFirstDefaultAddress,
+                                         Routes::kOfManagers);
+    if (found) return *found;
   }
   return over_limit("no range is left for another network in " + plan.pools().back().to_string() +
                     "; choose one with --subnet");

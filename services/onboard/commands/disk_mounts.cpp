@@ -32,9 +32,17 @@ Status add_disk_mounts(const std::vector<std::string>& labels) {
   ES_TRY(std::string table, os::exists(path) ? os::read_file(path, 1 << 20) : std::string());
   std::string added;
   for (const std::string& label : labels) {
-    if (has_source(table, "LABEL=" + label)) continue;
-    if (!table.empty() && !table.ends_with('\n')) table += '\n';
-    table += "LABEL=" + label + " /media/" + label + " auto nofail,x-mount.mkdir 0 0\n";
+    const std::string start = "LABEL=" + label + " /media/" + label + " auto nofail,x-mount.mkdir";
+    // Anybody can plug in a disk with this label, so its set-ID bits and devices must have no effect.
+    const std::string line = start + ",nosuid,nodev 0 0\n";
+    const std::string unsafe_line = start + " 0 0\n";  // as released versions have written it
+    if (const size_t at = table.find(unsafe_line); at != table.npos) {
+      table.replace(at, unsafe_line.size(), line);
+    } else if (has_source(table, "LABEL=" + label)) {
+      continue;
+    } else {
+      table += table.empty() || table.ends_with('\n') ? line : '\n' + line;
+    }
     added += " /media/" + label;
   }
   if (added.empty()) return {};

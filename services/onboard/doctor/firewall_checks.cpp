@@ -103,6 +103,16 @@ std::vector<uint32_t> peer_addresses(Report& report, uint32_t own) {
   return addresses;
 }
 
+// Returns the addresses from which further boards may come: the whole private range of `address`, or
+// else its neighbours. The ports must not be open to the internet.
+std::string range_of_peers(uint32_t address) {
+  for (const char* text :
+       {"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16"}) {
+    if (parse_subnet(text).value_or(Subnet()).contains(address)) return text;
+  }
+  return Subnet::around(address, 24).to_string();
+}
+
 void survey_forwarded(FirewallSurvey& survey) {
   std::vector<dataplane::ForeignTable> tables = dataplane::tables_that_drop_forwarded();
   for (const char* family : {"ip", "ip6"}) {
@@ -149,6 +159,7 @@ void survey_incoming(Report& report, FirewallSurvey& survey) {
         BlockedTraffic& traffic =
             survey.blocked[table.has_ufw ? FirewallProgram::kUfw : FirewallProgram::kFirewalld];
         traffic.ports.push_back(port.text());
+        for (const uint32_t source : sources) traffic.sources.insert(range_of_peers(source));
         if (lan.name.find('\'') == std::string::npos) traffic.lan_device = lan.name;
         continue;
       }

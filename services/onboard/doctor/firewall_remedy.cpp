@@ -65,7 +65,13 @@ Remedy ufw_remedy(const BlockedTraffic& blocked) {
     remedy.commands.push_back(ufw + " allow " + rule + " comment edgeswarm");
     remedy.undo.push_back(ufw + " delete allow " + rule);
   };
-  for (const std::string& port : blocked.ports) allow("ufw", port);
+  for (const std::string& source : blocked.sources) {
+    for (const std::string& port : blocked.ports) {
+      const auto [number, protocol] = cut_at(port, '/');
+      allow("ufw", "from " + source + " to any port " + std::string(number) + " proto " +
+                       std::string(protocol));
+    }
+  }
   if (!blocked.forwarded()) return remedy;
   for (const std::string& device : device_patterns()) {
     allow("ufw route", "in on " + device);

@@ -2,6 +2,7 @@
 // The commands with which Docker, ufw and firewalld let the packets of edgeswarm pass, now and
 // after a reboot. See decision 0034.
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct BlockedTraffic {
   std::vector<std::string> ports = {};  // incoming, such as "2377/tcp"
   std::string lan_device = {};          // at which those arrive; empty: unknown
   bool is_legacy = false;               // the rules are those of iptables-legacy
+  std::set<std::string> sources = {};   // the ranges of addresses that need the ports
 
   bool forwarded() const { return forwarded_ipv4 || forwarded_ipv6; }
 };

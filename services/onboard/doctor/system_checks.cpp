@@ -116,7 +116,8 @@ void check_kernel(Report& report) {
   report.add_results("kernel", errors,
                      "Linux " + release + " has the modules for tasks and networks");
   if (!dataplane::try_encrypted_networks(std::string(32, 'k')).ok())
-    report.add_note("kernel", "it has no WireGuard, which only encrypted networks need");
+    report.add_note("kernel",
+                    "it has no WireGuard, so the traffic of its tasks to other boards is in clear");
   if (const Status mounted = try_packed_layers(); !mounted.ok()) {
     report.add_note("kernel",
                     "it cannot mount packed layers (" + mounted.error().message +

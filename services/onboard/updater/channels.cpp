@@ -157,8 +157,11 @@ Result<int> ChannelRun::run_with_lock() {
     }
   }
   if (exit_code_ == kExitInterrupted || !node_.is_manager()) return exit_code_;
-  if (const auto rows = bundles::fetch_channels(engine_); rows.ok())
-    note("", store_channels(node_.data_dir, *rows));
+  const auto rows = bundles::fetch_channels(engine_);
+  if (const auto cluster = rows.ok() ? engine_.get("/swarm") : rows.error(); cluster.ok()) {
+    const bool has_autolock = flag_at(*cluster, "/Spec/EncryptionConfig/AutoLockManagers");
+    note("", store_channels(node_.data_dir, *rows, has_autolock ? run_dir_ : ""));
+  }
   if (!options_.is_url_given) note("", record_failing_hosts());
   note("", sticks_.write_reports(console_));
   return exit_code_;

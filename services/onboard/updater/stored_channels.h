@@ -17,6 +17,9 @@ StoredChannels read_stored_channels(const std::string& data_dir);
 // Returns the same as rows that have nothing but their settings.
 std::vector<Channel> stored_rows(const std::string& data_dir);
 // Writes nothing if the file has these URLs. Errors: kIo.
-Status store_channels(const std::string& data_dir, const std::vector<Channel>& rows);
+// `memory_dir`: unless it is empty, the file goes there, and the card has only a link. A manager with
+// autolock uses that, because URLs may have passwords.
+Status store_channels(const std::string& data_dir, const std::vector<Channel>& rows,
+                      const std::string& memory_dir);
 
 }  // namespace es::client::channel

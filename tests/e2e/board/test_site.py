@@ -313,3 +313,14 @@ def test_one_board(lab, laptop):
     board.es("leave", "--force")
     board.es("init")
     assert board.es("swarm", "ca") != authority
+
+
+def test_stranger_at_the_address_gets_nothing(lab, laptop):
+    """The board of the test above has the address of a new site's only board, and accepts the laptop's key."""
+    stranger = lab["f1"]
+    laptop.sh(f"rm known_hosts; edgeswarm site create --package none --settings all.conf paris p1={stranger.ip}/24")
+    for command in ("secret create canary -", "volume create canary", "status"):
+        assert "is in another cluster" in " ".join(laptop.error_of(f"echo canary | edgeswarm {command}").split())
+    assert stranger.es("secret", "ls", "-q") == "" and "canary" not in stranger.es("volume", "ls", "-q")
+    stranger.es("leave", "--force")
+    assert "cannot prove that it belongs" in " ".join(laptop.error_of("echo key | edgeswarm unlock").split())
