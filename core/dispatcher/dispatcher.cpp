@@ -229,6 +229,7 @@ void Dispatcher::track(const state::Altered<Node>& node) {
   if (node.before && node.after &&
       (node.before->description.hostname != node.after->description.hostname ||
        node.before->description.ipv6_networks != node.after->description.ipv6_networks ||
+       encrypts_by_default(*node.before) != encrypts_by_default(*node.after) ||
        node.before->description.lacks_policy_routing !=
            node.after->description.lacks_policy_routing ||
        node.before->description.overlay_networks != node.after->description.overlay_networks))

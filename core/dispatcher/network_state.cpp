@@ -24,11 +24,20 @@ void keep_within(const std::set<NetworkId>& networks, std::vector<Item>& items) 
   std::erase_if(items, [&](const Item& item) { return !networks.contains(item.network); });
 }
 
-std::optional<wire::NetworkState> network_range_of(const state::Ref<Network>& network) {
+bool encrypts(const state::Ref<Node>& node) { return node && encrypts_by_default(*node); }
+
+bool is_encrypted_by_default(const state::Ref<Network>& network) {
+  return network && network->spec.default_encryption == DefaultEncryption::kOn;
+}
+
+std::optional<wire::NetworkState> network_range_for(const state::Ref<Node>& receiver,
+                                                    const state::Ref<Network>& network) {
   if (!network) return std::nullopt;
-  return wire::NetworkRange{network->id,          network->subnet,       network->spec.ingress,
-                            network->spec.name,   network->spec.mtu,     network->spec.encrypted,
-                            network->ipv6_prefix, network->spec.internal};
+  const bool by_default = is_encrypted_by_default(network) && encrypts(receiver);
+  return wire::NetworkRange{
+      network->id,          network->subnet,        network->spec.ingress,
+      network->spec.name,   network->spec.mtu,      network->spec.encrypted || by_default,
+      network->ipv6_prefix, network->spec.internal, by_default};
 }
 
 std::optional<wire::NetworkState> service_entry_for(const std::set<NetworkId>& networks,
@@ -75,6 +84,12 @@ std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, Node
     return std::nullopt;
   if (host && !host->description.ipv6_networks) {
     for (NetworkAddress& one : endpoint->addresses) one.ipv6_prefix = 0;
+  }
+  // The tasks of a removed node count as encrypted, so that nothing is sent to them in clear.
+  if (encrypts(tables.node(node)) && (!host || encrypts(host))) {
+    for (NetworkAddress& one : endpoint->addresses)
+      one.is_encrypted |=
+          is_encrypted_by_default(state::find_row<Network>(tables.rows<Network>(), one.network));
   }
   endpoint->needs_masquerade = host && host->id != node && host->description.lacks_policy_routing;
   if (!host) endpoint->is_fallback = false;
@@ -179,7 +194,8 @@ std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, No
                             paths_for(node, *known)};
   }
   if (networks.contains(NetworkId{id.bits}))
-    return network_range_of(state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));
+    return network_range_for(tables.node(node),
+                             state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));
   if (const auto service = tables.service(ServiceId{id.bits}))
     return service_entry_for(networks, entry_of(service));
   return endpoint_for(tables, node, networks, tables.task(TaskId{id.bits}));

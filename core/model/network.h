@@ -2,6 +2,7 @@
 // Network: a range of addresses for tasks. Tasks in the same network can reach one another on all
 // nodes.
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,6 +33,30 @@ constexpr std::string_view kHostGateway = "host-gateway";
 // The names of the options of Docker's driver "bridge" begin with this.
 constexpr std::string_view kBridgeOptionPrefix = "com.docker.network.bridge.";
 
+// Returns why a network cannot have this option of the driver "bridge", with the remedy; empty if it
+// can be ignored. An option that restricts access must not be ignored.
+inline std::string_view refusal_of_bridge_option(std::string_view name, std::string_view value) {
+  if (name == "com.docker.network.bridge.host_binding_ipv4" && !value.empty() && value != "0.0.0.0")
+    return "the ports would be open to the LAN; remove it, and give each port the address, as in "
+           "127.0.0.1:8080:80";
+  const bool is_off = value == "0" || value.starts_with('f') || value.starts_with('F');
+  if (name == "com.docker.network.bridge.enable_icc" && is_off)
+    return "the tasks of a network always reach each other; remove it, and use separate networks";
+  return {};
+}
+
+// What becomes of a network for which the user has not demanded encryption.
+enum class DefaultEncryption : uint8_t {
+  kNone = 0,      // it was created before feature level 13, or is the ingress network
+  kOn = 1,        // it is encrypted between each two nodes for which encrypts_by_default() is true
+  kDeclined = 2,  // it has the option encrypted=false
+};
+constexpr auto enum_names(DefaultEncryption) {
+  using enum DefaultEncryption;
+  return std::array{EnumName{kNone, "none"}, EnumName{kOn, "on"}, EnumName{kDeclined, "declined"}};
+}
+constexpr uint32_t kDefaultEncryptionLevel = 13;
+
 struct NetworkSpec {
   std::string name;
   Labels labels;
@@ -42,7 +67,7 @@ struct NetworkSpec {
   std::optional<Subnet> ip_range = {};
   uint32_t gateway = 0;      // no task gets this address; 0: the first one
   bool internal = false;     // its tasks cannot reach the outside world through it
-  bool encrypted = false;    // on the way between nodes
+  bool encrypted = false;    // always, on the way between nodes
   uint32_t mtu = 0;          // bytes; 0: as large as the network between the nodes allows
   bool ipv6 = false;         // its tasks also have IPv6 addresses (core/model/ipv6.h)
   uint64_t ipv6_prefix = 0;  // 0: any free one
@@ -50,6 +75,7 @@ struct NetworkSpec {
   // API shows them again, because Ansible and Terraform replace a network that differs in them.
   bool is_named_bridge = false;
   Labels bridge_options = {};
+  DefaultEncryption default_encryption = DefaultEncryption::kNone;  // kNone with `encrypted`
 
   const char* driver_name() const { return is_named_bridge ? "bridge" : "overlay"; }
 
@@ -61,7 +87,8 @@ struct NetworkSpec {
       field(9, "MTU", &NetworkSpec::mtu), field(10, "Encrypted", &NetworkSpec::encrypted),
       field(11, "IPv6", &NetworkSpec::ipv6), field(12, "IPv6Prefix", &NetworkSpec::ipv6_prefix),
       field(13, "IsNamedBridge", &NetworkSpec::is_named_bridge),
-      field(14, "BridgeOptions", &NetworkSpec::bridge_options));
+      field(14, "BridgeOptions", &NetworkSpec::bridge_options),
+      field(15, "DefaultEncryption", &NetworkSpec::default_encryption, since(13)));
   bool operator==(const NetworkSpec&) const = default;
 };
 

@@ -97,6 +97,9 @@ struct NodeDescription {
   std::string wanted_name = {};
   // Its kernel has no routing rules, so its tasks cannot reply to a client of another node directly.
   bool lacks_policy_routing = false;
+  // Its disk may have all secrets of the cluster. The leader also sets this at a demotion, so it is
+  // false only once the node has confirmed that it has erased them.
+  bool has_cluster_secrets = false;
 
   const std::string& board_hostname() const { return wanted_name.empty() ? hostname : wanted_name; }
 
@@ -124,7 +127,8 @@ struct NodeDescription {
       field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot),
       field(24, "WantedName", &NodeDescription::wanted_name),
       field(25, "LacksPolicyRouting", &NodeDescription::lacks_policy_routing),
-      field(28, "KeyList", &NodeDescription::key_list));
+      field(28, "KeyList", &NodeDescription::key_list),
+      field(29, "HasClusterSecrets", &NodeDescription::has_cluster_secrets, since(13)));
   bool operator==(const NodeDescription&) const = default;
 };
 
@@ -159,7 +163,14 @@ struct Node {
   bool is_shut_down = false;
   // It was admitted, but has never registered. Its board may not have received the reply.
   bool is_joining = false;
+  // Its kernel had WireGuard, and has it no more. Its traffic then stops, and does not go in clear.
+  bool has_lost_wireguard = false;
 
+  // Ends its membership in the Raft group, if it has one.
+  void demote() {
+    if (manager) description.has_cluster_secrets = true;
+    manager.reset();
+  }
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
   }
@@ -173,12 +184,19 @@ struct Node {
       field(10, "FeatureLevel", &Node::feature_level),
       field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
       field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed),
-      field(21, "ShutDown", &Node::is_shut_down), field(25, "Joining", &Node::is_joining));
+      field(21, "ShutDown", &Node::is_shut_down), field(25, "Joining", &Node::is_joining),
+      field(26, "LostWireGuard", &Node::has_lost_wireguard, since(13)));
   bool operator==(const Node&) const = default;
 };
 
 inline uint32_t actual_feature_level(const Node& node) {
   return actual_feature_level(node.feature_level, node.description.engine_version);
+}
+
+// Returns true if the node takes part in the encryption of networks with DefaultEncryption::kOn.
+inline bool encrypts_by_default(const Node& node) {
+  return node.feature_level >= kDefaultEncryptionLevel &&
+         (!node.description.tunnel_key.empty() || node.has_lost_wireguard);
 }
 
 }  // namespace es

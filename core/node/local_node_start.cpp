@@ -37,7 +37,7 @@ state::Change only_manager(const state::Tables& tables, NodeId self, const Socke
       if (!address.empty()) node.address = address;
     } else {
       node.spec.role = NodeRole::kWorker;
-      node.manager.reset();
+      node.demote();
     }
     if (!(node == *known)) change.actions.emplace_back(std::move(node));
   }

@@ -26,13 +26,16 @@ struct NetworkRange {
   bool is_encrypted = false;
   uint64_t ipv6_prefix = 0;  // 0: the network has no IPv6
   bool is_internal = false;
+  // With `is_encrypted`: a task whose address is not encrypted is on a node that cannot encrypt.
+  bool is_encrypted_by_default = false;
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &NetworkRange::id), field(2, "Subnet", &NetworkRange::subnet),
       field(3, "IsIngress", &NetworkRange::is_ingress), field(4, "Name", &NetworkRange::name),
       field(5, "MTU", &NetworkRange::mtu), field(6, "IsEncrypted", &NetworkRange::is_encrypted),
       field(7, "IPv6Prefix", &NetworkRange::ipv6_prefix),
-      field(8, "IsInternal", &NetworkRange::is_internal));
+      field(8, "IsInternal", &NetworkRange::is_internal),
+      field(9, "IsEncryptedByDefault", &NetworkRange::is_encrypted_by_default, since(13)));
   bool operator==(const NetworkRange&) const = default;
 };
 

@@ -220,6 +220,8 @@ struct NodeReadings {
   std::vector<std::string> settings_errors = {};
   std::string report_error = {};  // why several reports in a row have not reached report-url
   std::vector<DamagedImage> damaged_images = {};  // at most kMaxDamagedImages
+  // The directory in which a former manager keeps the state from before a restore; empty: none.
+  std::string superseded_state = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -247,6 +249,7 @@ struct NodeReadings {
       field(36, "SettingsErrors", &NodeReadings::settings_errors),
       field(37, "ReportError", &NodeReadings::report_error),
       field(38, "DamagedImages", &NodeReadings::damaged_images),
+      field(39, "SupersededState", &NodeReadings::superseded_state),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <set>
+#include <utility>
 
 #include "core/node/local_node.h"
 #include "core/wire/codec.h"
@@ -63,6 +64,7 @@ uint64_t DataDirectory::written_bytes() const {
 
 Result<ports::Loaded> DataDirectory::open_store() {
   close_store();
+  ES_CHECK(renewal_.finish());
   const bool was_made = store::was_created(settings_.store_dir());
   // Otherwise, a board that has lost its store would look like one that never joined, and would end
   // its tasks.
@@ -71,13 +73,53 @@ Result<ports::Loaded> DataDirectory::open_store() {
                    "/node.pem), but its store in " + settings_.store_dir() +
                    " is gone, or lacks edge.made");
   }
+  const bool is_new_key = !vault_.has_data_key();
   ES_TRY(aead_, vault_.data_key(!was_made));
-  store::StoreOptions options = store_options(settings_.store_dir());
+  store::StoreOptions options = store_options(settings_.store_dir(), *aead_);
+  options.before_open = [this]() -> Status {
+    ES_CHECK(renewal_.finish());
+    ES_TRY(aead_, vault_.data_key(false));
+    return {};
+  };
   options.before_commit = [this](const ports::Batch& batch) { return before_commit(batch); };
   store_ = std::make_unique<store::SqliteStore>(std::move(options));
   ES_TRY(ports::Loaded loaded, store_->load());
   ES_CHECK(reconcile_backup(loaded));
+  renewal_.opened(is_new_key);
+  ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
+  if (membership) (void)renewal_.note(*membership);  // A read-only disk must not stop a start.
   return loaded;
+}
+
+void DataDirectory::renew_key_if_due() {
+  if (!store_ || !renewal_.is_due() || std::exchange(is_renewing_, true)) return;
+  store_->while_closed([this](const ports::Loaded& content) { return renew_key(content); },
+                       [this](const Status& renewed) {
+                         is_renewing_ = false;
+                         if (renewed.ok()) return on_key_renewed();
+                         log_.warn("cannot erase the secrets that this node had as a manager",
+                                   {{"error", renewed.error()}});
+                       });
+}
+
+// Runs on the store's thread. The node may have been promoted again meanwhile.
+Status DataDirectory::renew_key(const ports::Loaded& content) {
+  if (!renewal_.is_due() || !content.records.contains(node::kMembershipRecord)) return {};
+  if (content.snapshot || !content.entries.empty() || content.hard_state.term != 0)
+    return unavailable("the store still has the Raft log");
+  ports::Batch batch;
+  batch.records.insert(content.records.begin(), content.records.end());
+  ES_CHECK(renewal_.renew([&](const std::string& directory, const crypto::Aead& key) {
+    return create_store(directory, key, std::move(batch));
+  }));
+  log_.info("the store has a new key", {{"reason", "the old one may open a manager's secrets"}});
+  ES_TRY(aead_, vault_.data_key(false));
+  return backup().save(content.records.at(node::kMembershipRecord));
+}
+
+std::string DataDirectory::superseded_state() const {
+  const std::string directory = settings_.data_dir + kSupersededDirectory;
+  return os::exists(directory) ? directory : "";
 }
 
 Status DataDirectory::reconcile_backup(const ports::Loaded& loaded) const {
@@ -94,11 +136,12 @@ Status DataDirectory::reconcile_backup(const ports::Loaded& loaded) const {
   return {};
 }
 
-store::StoreOptions DataDirectory::store_options(std::string directory) const {
+store::StoreOptions DataDirectory::store_options(std::string directory,
+                                                 const crypto::Aead& key) const {
   store::StoreOptions options;
   options.dir = std::move(directory);
   options.reserve_path = settings_.data_dir + "/reserve";
-  options.aead = &*aead_;
+  options.aead = &key;
   options.post = post_;
   options.log = log_;
   options.geometry.alignment_bytes = settings_.store_alignment_bytes;
@@ -138,14 +181,16 @@ void DataDirectory::set_aside_if_superseded(const std::string& record) const {
 }
 
 // Runs on the store's thread.
-Status DataDirectory::before_commit(const ports::Batch& batch) const {
+Status DataDirectory::before_commit(const ports::Batch& batch) {
   const auto record = batch.records.find(node::kMembershipRecord);
   if (record == batch.records.end()) return {};
-  if (record->second) set_aside_if_superseded(*record->second);
-  // A demoted manager deletes its log, which has the cluster's secrets. So has a damaged store.
-  if (batch.reset_log && record->second) {
+  if (record->second) {
+    set_aside_if_superseded(*record->second);
     ES_TRY(const auto membership, wire::decode<wire::Membership>(*record->second));
-    if (membership.role == NodeRole::kWorker) ES_CHECK(remove_damaged_store());
+    // A demoted manager deletes its log, which has the cluster's secrets. So has a damaged store.
+    if (batch.reset_log && membership.role == NodeRole::kWorker) ES_CHECK(remove_damaged_store());
+    ES_CHECK(renewal_.note(membership));
+    if (renewal_.is_due()) post_([this] { renew_key_if_due(); });
   }
   return backup().save(record->second);
 }
@@ -160,7 +205,7 @@ Result<ports::Loaded> DataDirectory::replace_store() {
   const std::string directory = settings_.store_dir();
   const bool has_store = os::exists(directory);
   if (has_store) ES_CHECK(remove_damaged_store());
-  ES_CHECK(create_store(directory + ".new", std::move(*batch)));
+  ES_CHECK(create_store(directory + ".new", *aead_, std::move(*batch)));
   if (has_store) ES_CHECK(os::rename_durably(directory, settings_.damaged_store_dir()));
   ES_CHECK(os::rename_durably(directory + ".new", directory));
   return open_store();
@@ -173,9 +218,10 @@ Result<ports::Batch> DataDirectory::rejoin_batch() {
   return node::LocalNode::rejoined(std::move(membership));
 }
 
-Status DataDirectory::create_store(const std::string& directory, ports::Batch batch) const {
+Status DataDirectory::create_store(const std::string& directory, const crypto::Aead& key,
+                                   ports::Batch batch) const {
   ES_CHECK(os::remove_tree(directory));
-  store::StoreOptions options = store_options(directory);
+  store::StoreOptions options = store_options(directory, key);
   options.post = [](const std::function<void()>& completion) { completion(); };
   Status written;
   {
@@ -210,7 +256,9 @@ Status DataDirectory::erase() {
   ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_file(settings_.membership_backup_path()));
   ES_CHECK(os::remove_file(settings_.data_dir + kHistoryFile));
+  ES_CHECK(os::remove_file(config::stored_channels_in(settings_.data_dir)));
   ES_CHECK(remove_damaged_store());
+  ES_CHECK(renewal_.discard());
   ES_CHECK(os::remove_tree(settings_.data_dir + kSupersededDirectory));
   for (const std::string& logs : {settings_.disk_logs_dir(), settings_.saved_logs_dir()})
     static_cast<void>(os::remove_tree(logs).ok());

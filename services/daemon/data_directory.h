@@ -2,6 +2,7 @@
 // DataDirectory: owns the node's data on disk: its keys, its store, and the leave marker. It locks
 // the data directory and the run directory against other daemons.
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/store/sqlite_store.h"
+#include "services/daemon/membership/key_renewal.h"
 #include "services/daemon/membership/membership_backup.h"
 #include "services/shared/config/settings.h"
 
@@ -52,6 +54,13 @@ class DataDirectory {
   // What was written to the disk of the data directory since acquire(); see os::written_bytes().
   uint64_t written_bytes() const;
   crypto::Vault& vault() { return vault_; }
+  const KeyRenewal& key_renewal() const { return renewal_; }
+  // Starts a renewal of the data key if one is due, and none is running. A demotion calls this by
+  // itself; call it regularly, so that a failed one is repeated.
+  void renew_key_if_due();
+  std::function<void()> on_key_renewed = [] {};
+  // Returns the directory with the state from before a restore; empty if there is none.
+  std::string superseded_state() const;
 
   // Closes the store, and removes the membership's data: log, tasks, keys. Errors: kIo.
   Status erase();
@@ -64,15 +73,17 @@ class DataDirectory {
   Status remove_leave_marker();
 
  private:
-  store::StoreOptions store_options(std::string directory) const;
+  store::StoreOptions store_options(std::string directory, const crypto::Aead& key) const;
   MembershipBackup backup() const { return {settings_.membership_backup_path(), *aead_, log_}; }
   Status reconcile_backup(const ports::Loaded& loaded) const;
   static constexpr const char* kSupersededDirectory = "/before-restore";
 
   void set_aside_if_superseded(const std::string& record) const;
-  Status before_commit(const ports::Batch& batch) const;
+  Status before_commit(const ports::Batch& batch);
+  Status renew_key(const ports::Loaded& content);
   Result<ports::Batch> rejoin_batch();
-  Status create_store(const std::string& directory, ports::Batch batch) const;
+  Status create_store(const std::string& directory, const crypto::Aead& key,
+                      ports::Batch batch) const;
   Status set_leave_marker();
 
   const config::Settings& settings_;
@@ -81,7 +92,9 @@ class DataDirectory {
   std::vector<os::FileHandle> locks_;
   uint64_t written_before_bytes_ = 0;
   crypto::Vault vault_{settings_.data_dir};
-  std::optional<crypto::Aead> aead_;
+  KeyRenewal renewal_{settings_, vault_};
+  bool is_renewing_ = false;
+  std::optional<crypto::Aead> aead_;  // While the store is open, its thread may replace it.
   std::unique_ptr<store::SqliteStore> store_;
 };
 

@@ -124,7 +124,7 @@ def test_two_platforms(lab):
     first, boards = lab["n1"], list(lab.boards.values())
     for name in ("n1", "n3"):  # n2 copies its image
         lab[name].es("image", "load", "-i", "/files/busybox.tar")
-    write(first, "network", "create", "--ipv6", "plain")
+    write(first, "network", "create", "--ipv6", "--opt", "encrypted=false", "plain")
     write(first, "network", "create", "--opt", "encrypted", "secret")
     write(first, "service", "create", "-d", "--name", "web", "--mode", "global", *QUICK, "--hostname", "{{.Node.Hostname}}",
           "--network", "name=plain,alias=in-plain", "--network", "name=secret,alias=in-secret", "--publish", "8080:80",

@@ -131,7 +131,7 @@ endforeach()
 es_test(qemu.cross_build ${qemu} build.armv7 build.x86_64 tools.e2e COMMAND ${dev} qemu cross_build)
 
 set(tier release.features)
-foreach(name network tasks package devices usb_disks lost_disk memory time acceptance)
+foreach(name network encryption tasks package devices usb_disks lost_disk memory time acceptance)
   es_test(qemu.${name} ${qemu} COMMAND ${dev} qemu ${name})
 endforeach()
 

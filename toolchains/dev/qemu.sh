@@ -7,6 +7,7 @@
 #   power_cuts   one board loses its power in the middle of writes, and boots in 1970
 #   units        the unit tests that depend on the kernel or the processor
 #   cluster      three boards with both processors: joining, networks, the leader's power cut, new addresses
+#   encryption   networks are encrypted by default: wrong clocks, a failover, a new board, a kernel without WireGuard
 #   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
 #   usb_disks    a backup on FAT32, exFAT and ext4 survives a power cut
 #   lost_disk    a disk drops off the bus under running tasks, which go on with their data when it returns
@@ -61,7 +62,7 @@ case $test in
     prepare_guests arm64
     prepare_guests armhf
     ;;
-  devices | lost_disk | memory | time) prepare_guests arm64 ;;
+  devices | encryption | lost_disk | memory | time) prepare_guests arm64 ;;
   usb_disks)
     ./dev setup dosfstools exfatprogs >&2
     prepare_guests arm64

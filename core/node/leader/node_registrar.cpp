@@ -1,5 +1,6 @@
 #include "core/node/leader/node_registrar.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/orchestrator/commands/size.h"
@@ -9,6 +10,22 @@
 #include "core/state/bounds.h"
 
 namespace es::node {
+
+namespace {
+
+// WireGuard knows a peer by its key. So a node with the key of another one would cut that one off.
+void record_tunnel_key(const state::Draft& draft, const Node& before, Node& node) {
+  std::string& key = node.description.tunnel_key;
+  const auto has_key = [&](const state::Ref<Node>& other) {
+    return other->id != node.id && other->description.tunnel_key == key;
+  };
+  if (!key.empty() && key != before.description.tunnel_key &&
+      std::ranges::any_of(draft.nodes(), has_key))
+    key.clear();
+  node.has_lost_wireguard = key.empty() && encrypts_by_default(before);
+}
+
+}  // namespace
 
 void NodeRegistrar::register_node(NodeId from, const wire::Register& registration) {
   if (!replica_.tables().node(from) &&
@@ -100,6 +117,7 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     Node node = *known;
     node.description = registration.description;
     node.feature_level = registration.feature_level;
+    record_tunnel_key(draft, *known, node);
     node.is_shut_down = registration.is_shutting_down;
     if (!registration.address.empty()) node.address = registration.address;
     orchestrator::claim_name(draft, node);

@@ -42,7 +42,7 @@ void RoleManager::appoint_managers(state::Draft& draft) const {
                !raft::is_member(replica_.raft().config(), known->manager->raft_id) &&
                !replica_.raft().change_pending()) {
       Node node = *known;
-      node.manager.reset();
+      node.demote();
       draft.put(std::move(node));
     }
   }

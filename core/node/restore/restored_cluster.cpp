@@ -44,7 +44,7 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
     if (keeps_managers && node.spec.role == NodeRole::kManager)
       node.spec.labels.emplace(kManagerCandidateLabel, "true");
     node.spec.role = NodeRole::kWorker;
-    node.manager.reset();
+    node.demote();
     node.is_unconfirmed = true;
     draft.put(std::move(node));
   }

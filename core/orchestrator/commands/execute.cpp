@@ -191,7 +191,13 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
   }
   forget_unbound_copies(draft, command.id);
   draft.remove(command.id);
-  return CommandResult{command.id.to_string(), stranded_volumes(draft, command.id)};
+  CommandResult result{command.id.to_string(), stranded_volumes(draft, command.id)};
+  if (node->description.has_cluster_secrets)
+    result.warnings.push_back(
+        node->description.hostname +
+        " has been a manager, and has not confirmed that it has erased the cluster's secrets; if "
+        "somebody else may get its card, replace them, and run `edgeswarm swarm ca --rotate`");
+  return result;
 }
 
 bool is_secret_or_empty(const std::string& secret) {

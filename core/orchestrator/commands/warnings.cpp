@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/dependency.h"
 #include "core/model/floating_address.h"
+#include "core/model/stack.h"
 #include "core/model/static_address.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -96,6 +97,17 @@ std::vector<std::string> task_warnings(const TaskSpec& task, const state::Draft&
 
 }  // namespace
 
+std::string clear_traffic_warning(const state::Draft& draft) {
+  std::vector<std::string> names;
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    if (!encrypts_by_default(*node)) names.push_back(node->description.hostname);
+  }
+  if (names.empty() || draft.count<Node>() == 1) return {};
+  std::ranges::sort(names);
+  return "traffic between boards is in clear for the tasks on " + nodes_and_their(names) +
+         " kernel has no WireGuard, or edgeswarm is older there";
+}
+
 std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Draft& draft) {
   std::vector<std::string> warnings = task_warnings(*spec.task, draft);
   const std::string addresses = label_value(spec.labels, kAddressesLabel);
@@ -110,6 +122,17 @@ std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Dr
         "`edgeswarm swarm update --floating-addr`");
   if (std::string warning = masquerade_warning(spec, draft); !warning.empty())
     warnings.push_back(std::move(warning));
+  const auto wants_encryption = [&](const NetworkAttachmentConfig& one) {
+    const auto id = NetworkId::parse(one.target);
+    const auto network = id ? draft.find<Network>(*id) : draft.network_by_name(one.target);
+    return network && network->spec.default_encryption == DefaultEncryption::kOn;
+  };
+  // The deploy of a stack says this only once.
+  if (!spec.labels.contains(kStackLabel) &&
+      std::ranges::any_of(spec.task->networks, wants_encryption)) {
+    if (std::string warning = clear_traffic_warning(draft); !warning.empty())
+      warnings.push_back(std::move(warning));
+  }
   return warnings;
 }
 

@@ -64,6 +64,17 @@ Aead Aead::derive(std::string_view salt, std::string_view purpose) const {
   return make(state_->cipher, key.view()).value();
 }
 
+std::string Aead::wrap(const Aead& other) const {
+  return seal(other.state_->secret.view(), kWrappedKeyPurpose);
+}
+
+Result<Aead> Aead::unwrap(std::string_view sealed) const {
+  ES_TRY(std::string plain, open(sealed, kWrappedKeyPurpose));
+  Result<Aead> key = make(state_->cipher, plain);
+  wipe_memory(plain.data(), plain.size());
+  return key;
+}
+
 std::string Aead::seal(std::string_view plain, std::string_view associated) const {
   Nonce nonce;
   fill_random(nonce.data(), nonce.size());

@@ -22,6 +22,8 @@ constexpr size_t kNonceSize = 12;
 constexpr size_t kTagSize = 16;
 constexpr size_t kSealOverhead = kNonceSize + kTagSize;
 
+constexpr std::string_view kWrappedKeyPurpose = "key";
+
 // Never use a nonce twice with one key: two messages with the same nonce reveal their difference,
 // and with GCM also the key of the tag.
 using Nonce = std::array<uint8_t, kNonceSize>;
@@ -46,6 +48,11 @@ class Aead {
   // Errors: kCorrupt (other key, other associated data, or the message was changed). Returns no
   // plaintext in this case.
   Result<std::string> open(std::string_view sealed, std::string_view associated) const;
+
+  // Returns the key of `other`, sealed with this one and kWrappedKeyPurpose. Pre: same cipher.
+  std::string wrap(const Aead& other) const;
+  // The inverse of wrap(). Errors: kCorrupt, kInvalid.
+  Result<Aead> unwrap(std::string_view sealed) const;
 
  private:
   struct State;

@@ -121,10 +121,36 @@ Status Vault::set_lock(std::string_view unlock_key) {
   return {};
 }
 
+// An encrypted identity comes first. After a power cut, the next call finds it under the new key.
+Status Vault::adopt_key(std::string_view wrapped) {
+  const std::lock_guard lock(mutex_);
+  ES_TRY(data_key_, read_key(unlock_key_.view()));
+  ES_TRY(const Aead old_cipher, read_cipher());
+  std::string plain = old_cipher.open(wrapped, kWrappedKeyPurpose).value_or("");
+  if (plain.empty()) return {};
+  Secret key(plain);
+  wipe_memory(plain.data(), plain.size());
+  ES_TRY(const Aead cipher, Aead::make(kVaultCipher, key.view()));
+  if (!NodeIdentity::load(directory_, &cipher).ok()) {
+    ES_TRY(const NodeIdentity identity, NodeIdentity::load(directory_, &old_cipher));
+    ES_CHECK(identity.save(directory_, &cipher));
+  }
+  ES_TRY(const os::FileHandle old_key, os::open_file(key_path(), O_WRONLY));
+  ES_CHECK(write_key(key, unlock_key_.view()));
+  overwrite(old_key);
+  data_key_ = std::move(key);
+  return {};
+}
+
+bool Vault::has_data_key() const { return os::exists(key_path()); }
+
+// The disk keeps the blocks of a removed store, which its key would still open.
 Status Vault::erase() {
   const std::lock_guard lock(mutex_);
   ES_CHECK(NodeIdentity::erase(directory_));
-  if (is_key_sealed()) ES_CHECK(os::remove_file(key_path()));
+  const os::FileHandle old_key(open(key_path().c_str(), O_WRONLY | O_CLOEXEC));
+  ES_CHECK(os::remove_file(key_path()));
+  if (old_key) overwrite(old_key);
   unlock_key_ = {};
   return {};
 }

@@ -1,8 +1,8 @@
 #pragma once
 // Vault: the two secrets on a node's disk, `data.key` for its store, and its identity. With
 // autolock, the unlock key encrypts the data key, and the data key encrypts the identity. Each file
-// says whether it is encrypted, so a power cut between the two does no harm. Only save_identity()
-// may be called from another thread.
+// says whether it is encrypted, so a power cut between the two does no harm. Only data_key(),
+// adopt_key() and save_identity() may be called from another thread.
 
 #include <mutex>
 #include <string>
@@ -39,7 +39,12 @@ class Vault {
   // Errors: kIo; the caller must retry.
   Status set_lock(std::string_view unlock_key);
 
-  // Removes the identity, and an encrypted data key. Errors: kIo.
+  // Replaces the data key with one that it has wrapped (Aead::wrap()), and overwrites its file. Does
+  // nothing if that has happened before. Errors: kInvalid (locked), kIo; the caller must retry.
+  Status adopt_key(std::string_view wrapped);
+  bool has_data_key() const;
+
+  // Removes the identity, and overwrites the data key. Errors: kIo.
   Status erase();
 
  private:

@@ -8,6 +8,7 @@
 #include "core/model/network.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/route.h"
+#include "platform/linux/os/wall_clock.h"
 
 namespace es::dataplane {
 
@@ -52,10 +53,30 @@ void EncryptedTunnel::forget(NodeId node) {
 }
 
 Status EncryptedTunnel::reconcile(uint32_t mtu, bool has_ipv6) {
-  if (device_ == 0) ES_CHECK(open(mtu, has_ipv6));
+  if (device_ == 0) {
+    const Status opened = open(mtu, has_ipv6);
+    if (!opened.ok()) return opened.error().code == Errc::kUnsupported ? Status() : opened;
+  }
   const Status reconciled = reconcile_peers();
   if (!reconciled.ok()) device_ = 0;  // everything again, perhaps with a new device
   return reconciled;
+}
+
+// The kernel notes a handshake by the wall clock. If that has been set meanwhile, a working peer is
+// reset, which costs only another handshake.
+Result<bool> EncryptedTunnel::reset_if_silent(NodeId node, Duration time) {
+  const auto peer = peers_.find(node);
+  if (device_ == 0 || peer == peers_.end() || peer->second.installed_key.empty()) return false;
+  const std::string& key = peer->second.installed_key;
+  ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
+  ES_TRY(WireGuardKeys keys, device.keys());
+  const int64_t age_s = os::wall_now().ns / seconds(1).ns - keys.last_handshakes_s[key];
+  if (age_s >= 0 && age_s <= time.ns / seconds(1).ns) return false;
+  Status reset = device.remove(key);
+  if (reset.ok()) reset = reconcile(device, peer->second);
+  if (reset.ok()) return true;
+  device_ = 0;
+  return reset.error();
 }
 
 Status EncryptedTunnel::reconcile_peers() {

@@ -9,6 +9,7 @@
 
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/wire/network.h"
 #include "platform/linux/crypto/secret.h"
 #include "platform/linux/dataplane/netlink/wireguard.h"
@@ -28,9 +29,12 @@ class EncryptedTunnel {
   void forget(NodeId node);
 
   // Applies the changes since the last call to the kernel. Takes over the device of an earlier
-  // daemon with its sessions. After an error, the next call does everything again. Errors: kIo,
-  // kNotFound without WireGuard.
+  // daemon with its sessions. After an error, the next call does everything again. Does nothing
+  // without WireGuard, so that the tasks of this node still reach each other. Errors: kIo.
   Status reconcile(uint32_t mtu, bool has_ipv6);
+  // Creates the peer anew, unless it has completed a handshake within `time`. Returns true if it has
+  // done so. After an error, the next reconcile() does everything again. Errors: kIo.
+  Result<bool> reset_if_silent(NodeId node, Duration time);
   void close();
   // The next reconcile() does everything again.
   void forget_installed() { device_ = 0; }

@@ -37,6 +37,7 @@ constexpr uint32_t kDhcpServerPingBytes = 48;
 
 // nft::kAddresses
 constexpr const char* kNodes = "nodes";
+constexpr const char* kClearTasks = "clear_tasks";
 constexpr const char* kOwnAddresses = "addresses_of_nodes";
 
 // Appends rules to a base chain.
@@ -93,8 +94,8 @@ void add_forward(const Table& table) {
   // The terminating zero makes this an exact match instead of a prefix.
   const std::string_view plain_tunnel(kOverlayDevice, std::strlen(kOverlayDevice) + 1);
   for (const IpRange& range : table.of_family(table.rules.encrypted)) {
-    chain.add(chain.rule().iifname(plain_tunnel).saddr(range).drop());
-    chain.add(chain.rule().oifname(plain_tunnel).daddr(range).drop());
+    chain.add(chain.rule().iifname(plain_tunnel).saddr(range).saddr_not_in(kClearTasks).drop());
+    chain.add(chain.rule().oifname(plain_tunnel).daddr(range).daddr_not_in(kClearTasks).drop());
   }
   chain.add(
       chain.rule().ct_mark_any(kResetMark).oifname(kOverlayDevice).l4proto(IPPROTO_TCP).reject());
@@ -360,6 +361,9 @@ void add_sets(const Table& table) {
   add_set(kLocalhostPortMap, nft::kPortToChain);
   add_set(kHairpinSet, nft::kAddressPairs);
   add_set(kTargetPortSet, nft::kAddressesAndPorts);
+  add_set(kClearTasks, nft::kAddresses);
+  for (const IpAddress& task : table.rules.clear_tasks)
+    add_address(table, kClearTasks, task.bytes());
   add_set(kOwnAddresses, nft::kAddresses);
   for (const std::string& bytes : table.rules.own_addresses)
     add_address(table, kOwnAddresses, bytes);

@@ -35,6 +35,8 @@ struct StaticSource {
 struct FirewallSpec {
   std::set<IpRange> networks;   // tasks in the same one reach each other
   std::set<IpRange> encrypted;  // those whose packets must not leave the node in clear
+  // The exceptions in those: the tasks on nodes that cannot encrypt.
+  std::set<IpAddress> clear_tasks;
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
   Vtep tunnel;                  // of this node

@@ -83,7 +83,19 @@ void Overlay::update(const std::vector<wire::NetworkState>& state,
   for (const wire::NetworkState& item : state) {
     std::visit([this](const auto& one) { update(one); }, item);
   }
-  for (const auto& [id, task] : moved) new_tasks_.insert(id);
+  for (const auto& [id, task] : moved) {
+    new_tasks_.insert(id);
+    note_clear_addresses(*task);
+  }
+}
+
+void Overlay::note_clear_addresses(const wire::Endpoint& task) {
+  if (task.node == here_.id) return;
+  for (const NetworkAddress& one : task.addresses) {
+    if (one.is_encrypted || !is_shared(one)) continue;
+    for (const IpAddress& address : addresses_of(one))
+      clear_addresses_[one.network].insert(address);
+  }
 }
 
 void Overlay::update(wire::PeerRecord peer) {
@@ -139,6 +151,10 @@ void Overlay::forget_routes(const wire::Endpoint& task) {
   for (const NetworkAddress& one : task.addresses) {
     for (const IpAddress& address : addresses_of(one)) {
       if (one.is_encrypted) encrypted_.remove(task.node, address);
+      const auto clear = clear_addresses_.find(one.network);
+      if (clear != clear_addresses_.end() && clear->second.erase(address) > 0 &&
+          clear->second.empty())
+        clear_addresses_.erase(clear);
       removals_.push_back(remove_route(address));
     }
   }
@@ -278,6 +294,18 @@ void Overlay::reconcile_encryption() {
     encrypted_.close();
 }
 
+// A node with several interfaces may send from any of its addresses.
+Result<bool> Overlay::reset_silent_peer(uint32_t ip, Duration time) {
+  const std::string text = ipv4_text(ip);
+  bool has_reset = false;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.ip != text && std::ranges::count(peer.own_addresses, text) == 0) continue;
+    ES_TRY(const bool is_reset, encrypted_.reset_if_silent(id, time));
+    has_reset = has_reset || is_reset;
+  }
+  return has_reset;
+}
+
 void Overlay::record_error(const Status& done) {
   if (!done.ok() && status_.ok()) status_ = done;
 }
@@ -299,6 +327,9 @@ FirewallSpec Overlay::rules() const {
     if (range.ipv6_prefix != 0) both.insert(IpRange(range.ipv6_prefix));
     (range.is_ingress ? rules.ingress : rules.networks).insert(both.begin(), both.end());
     if (range.is_encrypted) rules.encrypted.insert(both.begin(), both.end());
+    const auto clear = clear_addresses_.find(id);
+    if (range.is_encrypted_by_default && clear != clear_addresses_.end())
+      rules.clear_tasks.insert(clear->second.begin(), clear->second.end());
   }
   for (const auto& [id, peer] : peers_) {
     if (const auto ip = parse_ipv4(peer.ip)) rules.nodes.insert(*ip);

@@ -45,6 +45,10 @@ class Overlay {
   // Returns true if another program's routing rules have changed the place of ours. The next
   // reconcile() then installs them again.
   bool reorder_return_rules();
+  bool is_encrypting() const { return encrypted_.device() != 0; }
+  // Creates the WireGuard peer with this address anew, unless it has completed a handshake within
+  // `time`. Returns true if it has done so. Errors: kIo.
+  Result<bool> reset_silent_peer(uint32_t ip, Duration time);
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
   // Asks the kernel whether one of those devices is removed or down.
   bool has_failed_device() const;
@@ -70,6 +74,7 @@ class Overlay {
   void forget(wire::NetworkStateId state_id);
   void forget_peer(const wire::PeerRecord& peer);
   void forget_routes(const wire::Endpoint& task);
+  void note_clear_addresses(const wire::Endpoint& task);
   void forget_unknown_routes();
   void add_static_sources(const wire::ServiceEntry& service, FirewallSpec& rules) const;
   void open();
@@ -90,6 +95,8 @@ class Overlay {
   wire::PeerRecord here_;
   NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
+  // The addresses of other nodes' tasks that are reached through the plain tunnel.
+  std::map<NetworkId, std::set<IpAddress>> clear_addresses_;
   std::set<ServiceId> static_source_services_;  // see wire::ServiceVip::is_source
   std::set<ServiceId> keep_source_services_;    // with source=keep
   bool has_return_rules_ = true;                // perhaps of an earlier daemon

@@ -152,6 +152,7 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
       table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
       tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
                     [this] { static_cast<void>(reconcile().ok()); }),
+      handshake_watch_(loop, std::bind_front(&TaskNetwork::check_handshake, this)),
       unleased_(loop, [this] { reconcile_or_log(); }),
       task_routes_(loop, directory_ + ".addresses",
                    std::bind_front(&TaskNetwork::set_up_outside, this), log_),
@@ -272,6 +273,10 @@ Status TaskNetwork::install_routes() {
   }
   const unsigned tunnel = restores ? if_nametoindex(kOverlayDevice) : 0;
   Status reconciled = overlay_.reconcile();
+  if (!overlay_.is_encrypting())
+    handshake_watch_.stop();
+  else if (reconciled.ok())
+    reconciled = handshake_watch_.start();
   // The other program may have undone a repair already, so that notification must be kept. All
   // others are about our own changes.
   const bool is_same_tunnel = tunnel != 0 && tunnel == if_nametoindex(kOverlayDevice);
@@ -286,12 +291,22 @@ Status TaskNetwork::install_routes() {
   return reconciled;
 }
 
+// The margin covers a busy loop, and the whole seconds in which the times are compared.
+void TaskNetwork::check_handshake(uint32_t ip) {
+  const Result<bool> is_reset = overlay_.reset_silent_peer(ip, kHandshakeTimeout * 2);
+  if (!is_reset.ok()) return reconcile_or_log();
+  if (*is_reset)
+    log_.info("creating a WireGuard peer anew",
+              {{"address", ipv4_text(ip)}, {"reason", "its handshake has failed"}});
+}
+
 // After a restart, the rules of the earlier daemon stay until it is known what the cluster needs.
 void TaskNetwork::clean_up() {
   if (!has_state_ || is_clean_) return;
   is_clean_ = true;
   forwarding_.stop();
   static_cast<void>(overlay_.reconcile().ok());
+  handshake_watch_.stop();
   remove_probe_namespace(probe_path());
   last_rules_ = {};
   balancer_.changes();  // releases the reserved ports

@@ -17,6 +17,7 @@
 #include "platform/linux/dataplane/balancer.h"
 #include "platform/linux/dataplane/connection_reaper.h"
 #include "platform/linux/dataplane/forwarding.h"
+#include "platform/linux/dataplane/handshake_watch.h"
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
@@ -105,6 +106,7 @@ class TaskNetwork {
   Status install_all();
   Status install_rules();
   Status install_routes();
+  void check_handshake(uint32_t ip);
   void clean_up();
   bool has_tasks() const;
   Status set_up_inside(const std::vector<NetworkAddress>& addresses) const;
@@ -124,6 +126,7 @@ class TaskNetwork {
   loop::Timer retry_;
   KernelWatch table_watch_;
   KernelWatch tunnel_watch_;
+  HandshakeWatch handshake_watch_;
   UnleasedAddressWatch unleased_;
   TaskRoutes task_routes_;
   Forwarding forwarding_;

@@ -27,6 +27,8 @@ class DirectoryDisk final : public Disk {
   void refill_reserve() override;
   void drop_cache(const std::string& name) override;
   Status probe() override;
+  // Later calls open the files again, so they may have been replaced meanwhile.
+  void close_files() { files_.clear(); }
 
  private:
   struct OpenFile {

@@ -46,6 +46,7 @@ Result<ports::Loaded> SqliteStore::load() {
 }
 
 Result<ports::Loaded> SqliteStore::open_database() {
+  if (options_.before_open) ES_CHECK(options_.before_open());
   if (options_.disk == nullptr) ES_CHECK(os::make_directories(options_.dir, 0700));
   ports::Loaded loaded;
   ES_TRY(edge_, EdgeDb::open(disk_, *options_.aead, options_.geometry, loaded));
@@ -62,13 +63,40 @@ void SqliteStore::record_result(const Status& status) {
   if (!status.ok()) failure_ = status.error();
 }
 
-void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
+void SqliteStore::queue_action(std::function<void()> action) {
   ES_ASSERT(thread_.joinable());
   {
     const std::lock_guard lock(mutex_);
-    queue_.emplace_back().reopen_done = std::move(done);
+    queue_.emplace_back().action = std::move(action);
   }
   queue_changed_.notify_one();
+}
+
+void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
+  queue_action([this, done = std::move(done)]() mutable { reopen_database(std::move(done)); });
+}
+
+void SqliteStore::while_closed(std::function<Status(const ports::Loaded&)> work,
+                               std::function<void(Status)> done) {
+  queue_action([this, work = std::move(work), done = std::move(done)] {
+    options_.post([done, status = run_while_closed(work)] { done(status); });
+  });
+}
+
+Status SqliteStore::run_while_closed(const std::function<Status(const ports::Loaded&)>& work) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (failure_) return *failure_;
+  }
+  edge_.reset();
+  const Result<ports::Loaded> content = open_database();
+  edge_.reset();
+  directory_.close_files();
+  Status worked = content.ok() ? work(*content) : content.error();
+  const Result<ports::Loaded> opened = open_database();
+  // The port reports each final error as kIo.
+  record_result(opened.ok() ? edge_->make_writable() : Error{Errc::kIo, opened.error().message});
+  return opened.ok() ? worked : opened.error();
 }
 
 void SqliteStore::reopen_database(std::function<void(Result<ports::Loaded>)> done) {
@@ -109,8 +137,8 @@ void SqliteStore::run() {
   for (;;) {
     Group group = take_group();
     if (group.empty()) break;
-    if (group.front().reopen_done) {
-      reopen_database(std::move(group.front().reopen_done));
+    if (group.front().action) {
+      group.front().action();
       continue;
     }
     const Status status = commit(group);
@@ -122,7 +150,7 @@ void SqliteStore::run() {
 }
 
 // Waits for batches; empty when the store stops. A snapshot is the last batch of its group, see
-// EdgeDb::commit(). A reopening is a group of its own.
+// EdgeDb::commit(). An action is a group of its own.
 SqliteStore::Group SqliteStore::take_group() {
   std::unique_lock lock(mutex_);
   queue_changed_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
@@ -130,10 +158,10 @@ SqliteStore::Group SqliteStore::take_group() {
   size_t bytes = 0;
   while (!queue_.empty()) {
     Request& next = queue_.front();
-    if (!group.empty() && (next.reopen_done || bytes + next.bytes > kMaxGroupBytes)) break;
+    if (!group.empty() && (next.action || bytes + next.bytes > kMaxGroupBytes)) break;
     bytes += next.bytes;
     queue_bytes_ -= next.bytes;
-    const bool last = next.batch.snapshot.has_value() || next.reopen_done;
+    const bool last = next.batch.snapshot.has_value() || next.action;
     group.push_back(std::move(next));
     queue_.pop_front();
     if (last) break;

@@ -50,6 +50,8 @@ struct StoreOptions {
   // as one of the disk.
   std::function<Status(const ports::Batch&)> before_commit = nullptr;
   std::string reserve_path = {};  // see DirectoryDisk
+  // Called each time before the files are opened. It may replace them, and `*aead`.
+  std::function<Status()> before_open = nullptr;
 };
 
 struct StoreCounters {
@@ -73,6 +75,10 @@ class SqliteStore final : public ports::Store {
   // Pre: load() succeeded.
   void write(ports::Batch batch, std::function<void(Status)> done) override;
   void reopen(std::function<void(Result<ports::Loaded>)> done) override;
+  // After all earlier writes: closes the files, calls `work` with their content on the store's thread,
+  // and opens them again. An error of `work` only goes to `done`. Pre: load() succeeded.
+  void while_closed(std::function<Status(const ports::Loaded&)> work,
+                    std::function<void(Status)> done);
   uint64_t completed_writes() const override {
     // An idle device is not what a late write waits for, whatever it has written for others.
     const auto counters = os::read_block_counters(counters_file_);
@@ -87,12 +93,14 @@ class SqliteStore final : public ports::Store {
     std::function<void(Status)> done;
     size_t bytes = 0;
     bool rejected = false;  // the queue was full: the batch is dropped, but `done` is called
-    std::function<void(Result<ports::Loaded>)> reopen_done = nullptr;  // only for reopen()
+    std::function<void()> action = nullptr;  // instead of a batch; it is a group of its own
   };
   using Group = std::deque<Request>;
 
   Result<ports::Loaded> open_database();
   void run();
+  void queue_action(std::function<void()> action);
+  Status run_while_closed(const std::function<Status(const ports::Loaded&)>& work);
   void reopen_database(std::function<void(Result<ports::Loaded>)> done);
   void record_result(const Status& status);
   Group take_group();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/identity/join_token.h"
 #include "core/model/manager_policy.h"
 #include "core/model/unlock_key.h"
 #include "core/state/change.h"
@@ -13,6 +14,7 @@
 #include "core/state/image_catalog.h"
 #include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
+#include "platform/linux/crypto/random.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/client/backup/saved_volumes.h"
 #include "services/client/backup/summary.h"
@@ -54,6 +56,9 @@ Result<std::string> state_with_identity(state::Tables tables, const BackupReader
   Cluster cluster = *tables.cluster();
   cluster.feature_level = kFeatureLevel;  // The daemon refuses a client of a lower level.
   cluster.restored_from = identity_of(file);
+  // A token may have been rotated since the backup, because it had leaked.
+  cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
+                          crypto::random_bytes(identity::kSecretBytes)};
   draft.put(std::move(cluster));
   const state::Change change{{}, tables.cluster()->time_floor, draft.take_actions()};
   if (const auto refused = tables.apply(tables.index() + 1, change).refused) return *refused;
@@ -122,6 +127,7 @@ class Restorer {
         has_finished_(has_finished) {}
 
   Status send_state(const std::string& state) const;
+  Status print_tokens() const;
   Status run();
 
  private:
@@ -177,6 +183,19 @@ Status Restorer::send_state(const std::string& state) const {
   request.upload = [&source] { return source.next(); };
   ES_CHECK(engine().request(std::move(request)));
   say("This node is now the only manager.");
+  return {};
+}
+
+// The new leader takes a moment for its first commit.
+Status Restorer::print_tokens() const {
+  Result<Json> cluster = engine().get("/swarm");
+  for (Polling poll(kReportTimeout); !cluster.ok() && poll.next();)
+    cluster = engine().get("/swarm");
+  ES_CHECK(cluster);
+  say("The join tokens are new. Surviving boards need none, but a prepared card needs one as its "
+      "join-token in edgeswarm.conf.");
+  console_.out("  worker:  " + text_at(*cluster, "/JoinTokens/Worker") +
+               "\n  manager: " + text_at(*cluster, "/JoinTokens/Manager") + "\n");
   return {};
 }
 
@@ -446,9 +465,8 @@ Status Restorer::finish(const Cluster& cluster) {
   if (awaited_boards_.empty())
     say("Cluster restored. `edgeswarm status` shows what still needs attention.");
   warn(
-      "nodes that were removed and join tokens that were rotated since the backup are valid "
-      "again; remove them with `edgeswarm node rm`, and run `edgeswarm join-token --rotate` for "
-      "each role; `edgeswarm swarm ca --rotate` shuts out those that `node ls` does not list");
+      "nodes that were removed since the backup are valid again; remove them with `edgeswarm node "
+      "rm`; `edgeswarm swarm ca --rotate` shuts out those that `node ls` does not list");
   if (cluster.unlock_key.empty()) return {};
   console_.out("\n");
   return print_unlock_key(console_, client, false);
@@ -526,6 +544,7 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
   } else if (!has_finished) {
     console.out("Continuing the restore that has not finished.\n");
   }
+  if (!has_finished) ES_CHECK(restorer.print_tokens());
   return restorer.run();
 }
 

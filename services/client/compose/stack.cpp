@@ -54,6 +54,8 @@ Result<Json> network_spec(Project& project, const Value& network) {
     const bool is_for_bridge = option.key.starts_with(kBridgeOptionPrefix) ||
                                option.key == "com.docker.network.enable_ipv6";
     if (!is_for_bridge) continue;
+    if (const auto refusal = refusal_of_bridge_option(option.key, option.text); !refusal.empty())
+      return option.make_error("stacks cannot apply this key: " + std::string(refusal));
     spec["Options"].erase(option.key);
     project.warnings.push_back(
         option.diagnostic("stacks ignore this key; an overlay has no bridge"));

@@ -140,6 +140,31 @@ void check_site_alerts(Report& report, const schema::Overview& overview) {
   }
 }
 
+// These are notes, because a user may have chosen a clear network, and cannot add WireGuard to every kernel.
+Status check_site_encryption(Report& report, const schema::Overview& overview) {
+  if (overview.nodes.size() == 1) return {};
+  std::vector<std::string> boards;
+  for (const schema::NodeOverview& node : overview.nodes) {
+    if (!node.encrypts) boards.push_back(node.name);
+  }
+  std::vector<std::string> networks;
+  ES_CHECK(report.engine.for_each("/networks", [&](const Json& network) {
+    if (text_at(network, "/Encryption") == "off" && !flag_at(network, "/Ingress"))
+      networks.push_back(text_at(network, "/Name"));
+    return Status();
+  }));
+  if (!boards.empty())
+    report.add_note("encryption",
+                    "the traffic of the tasks on " + joined_with(boards, ", ") +
+                        " is in clear; the kernel has no WireGuard, or edgeswarm is older there");
+  if (!networks.empty())
+    report.add_note("encryption", "the traffic is in clear in " + joined_with(networks, ", ") +
+                                      "; a network that you create anew is encrypted");
+  if (boards.empty() && networks.empty())
+    report.add_result("encryption", "", "the traffic between tasks is encrypted");
+  return {};
+}
+
 }  // namespace
 
 Result<int> check_this_site(const Console& console, const std::string& endpoint) {
@@ -152,6 +177,7 @@ Result<int> check_this_site(const Console& console, const std::string& endpoint)
   check_site_mirrors(report, overview);
   check_site_backup(report, overview);
   check_site_alerts(report, overview);
+  ES_CHECK(check_site_encryption(report, overview));
   report.add_result("time",
                     status::has_time_source(overview)
                         ? ""

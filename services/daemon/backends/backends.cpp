@@ -104,7 +104,8 @@ std::vector<Network> LocalTasks::local_networks() const {
     network.ipv6_prefix = range.ipv6_prefix;
     network.spec.name = range.name;
     network.spec.ingress = range.is_ingress;
-    network.spec.encrypted = range.is_encrypted;
+    network.spec.encrypted = range.is_encrypted && !range.is_encrypted_by_default;
+    if (range.is_encrypted_by_default) network.spec.default_encryption = DefaultEncryption::kOn;
     network.spec.internal = range.is_internal;
     network.spec.mtu = range.mtu;
   }

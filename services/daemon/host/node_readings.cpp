@@ -106,6 +106,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.report_error = os::read_small_file(config::report_error_in(node.settings.run_dir),
                                               wire::kMaxReadingsErrorBytes)
                               .value_or("");
+  readings.superseded_state = node.data.superseded_state();
   read_processor_times(machine, readings);
   const std::string memory = machine.text("/proc/meminfo");
   readings.memory_total_bytes = scaled_number(board::value_of(memory, "MemTotal"), 1'024);

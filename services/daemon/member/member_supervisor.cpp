@@ -25,6 +25,10 @@ uint32_t own_feature_level(const config::Settings& settings) {
   return upgrade::ProgramFiles(settings.data_dir).replaced_feature_level().value_or(level);
 }
 
+bool has_cluster_secrets(const DataDirectory& data) {
+  return data.key_renewal().has_sealed_cluster_state() || !data.superseded_state().empty();
+}
+
 MemberOptions options_for(const Resources& resources, const wire::Membership& membership) {
   MemberOptions options;
   options.listen = listen_address(resources.settings, membership.listen);
@@ -33,6 +37,7 @@ MemberOptions options_for(const Resources& resources, const wire::Membership& me
   options.node.description = resources.host.description();
   options.node.description.data_ip = data_ip_of(membership.data_path).value_or("");
   options.node.description.own_addresses = own_addresses();
+  options.node.description.has_cluster_secrets = has_cluster_secrets(resources.data);
   options.node.address = current_address(membership, options.listen);
   return options;
 }
@@ -47,7 +52,16 @@ MemberSupervisor::MemberSupervisor(const Resources& resources,
       poll_timer_(resources.loop, [this] { poll_host(); }),
       interface_watch_(resources.loop, dataplane::interface_changes(),
                        [this] { interfaces_changed(); }),
-      host_only_addresses_(count_host_only_addresses()) {}
+      host_only_addresses_(count_host_only_addresses()) {
+  node_.data.on_key_renewed = [this] {
+    if (node_.member.get() != nullptr) poll_timer_.after({});
+  };
+}
+
+MemberSupervisor::~MemberSupervisor() {
+  node_.data.on_key_renewed = [] {};
+  stop();
+}
 
 Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                const std::vector<ports::AdoptedContainer>& containers) {
@@ -82,9 +96,8 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       node_.settings.data_dir,
       std::cref(node_.member.on_history),
       [this](uint64_t reboot) { rebooter_.start(reboot); }};
-  ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
-  SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
-                                    data_key.derive("edgeswarm", "saved logs")};
+  ES_TRY(crypto::Aead logs_key, node_.data.key_renewal().saved_logs_key());
+  SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(), std::move(logs_key)};
   auto member = std::make_unique<Member>(std::move(member_ports), std::move(options),
                                          std::move(saved_logs), std::move(identity));
   ES_CHECK(member->start(loaded, containers));
@@ -112,13 +125,13 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   has_link_ = true;
   check_link();
   poll_timer_.after(kHostPollInterval);
+  node_.data.renew_key_if_due();
   reconcile_lock();
   os::release_free_memory();  // much of the code that has run so far never runs again
   return {};
 }
 
-// A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
-// networks.
+// A kernel without WireGuard is no reason for a warning here, because each deploy that it affects has one.
 std::string MemberSupervisor::use_tunnel_key(crypto::Secret key) {
   auto public_key = dataplane::try_encrypted_networks(key.view());
   if (!public_key.ok()) {
@@ -198,7 +211,9 @@ void MemberSupervisor::poll_host() {
     own.connected_ranges = node_.host.description().connected_ranges;
     own.own_addresses = node_.host.description().own_addresses;
     own.data_ip = data_ip_of(membership.data_path).value_or("");
+    own.has_cluster_secrets = has_cluster_secrets(node_.data);
   });
+  node_.data.renew_key_if_due();
   const uint64_t packets = node_.containers.runtime()->network().tunnel_packets();
   if (std::exchange(tunnel_packets_, packets) != packets && packets != 0)
     member->driver().handle(node::TunnelUsed{});

@@ -17,7 +17,7 @@ class MemberSupervisor {
  public:
   // `on_end`: as in MemberPorts.
   MemberSupervisor(const Resources& resources, std::function<void(std::string reason)> on_end);
-  ~MemberSupervisor() { stop(); }
+  ~MemberSupervisor();
 
   // Pre: the store and the runtime are open, and `loaded` contains a membership. Errors: those of
   // Member::start().

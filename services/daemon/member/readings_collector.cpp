@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 
@@ -37,6 +38,15 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   for (std::string& text : readings.settings_errors)
     text = shortened(text, wire::kMaxReadingsErrorBytes);
   readings.report_error = shortened(readings.report_error, wire::kMaxReadingsErrorBytes);
+  // `status` shows this path in a command, so a node must not be able to name another directory.
+  const std::string& kept = readings.superseded_state;
+  const auto is_plain = [](char c) {
+    return is_alphanumeric(c) || c == '/' || c == '-' || c == '_' || c == '.';
+  };
+  if (!kept.empty() &&
+      (!kept.ends_with("/before-restore") || kept.size() > wire::kMaxReadingsErrorBytes ||
+       !std::ranges::all_of(kept, is_plain)))
+    readings.superseded_state = "DATA-DIR/before-restore";
   readings.clock.error = shortened(readings.clock.error, wire::kMaxReadingsErrorBytes);
   readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
   for (wire::TaskReadings& task : readings.tasks) {

@@ -11,6 +11,8 @@ std::optional<std::string> Autolock::desired_lock() const {
   const bool is_worker =
       node_.member.tables() == nullptr && member->identity().self().role == NodeRole::kWorker;
   if (!cluster && !is_worker) return std::nullopt;
+  // The key of a former manager must never be on the disk in clear.
+  if (!cluster && node_.data.key_renewal().has_sealed_cluster_state()) return std::nullopt;
   const std::string key = cluster ? cluster->unlock_key : "";
   return node_.data.vault().has_lock(key) ? std::nullopt : std::optional(key);
 }

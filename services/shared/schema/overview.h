@@ -104,10 +104,12 @@ struct NodeOverview {
   bool has_memory_controller = true;
   bool has_task_networks = true;     // the kernel can give tasks their own network
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
-  bool is_rebooting = false;         // it has a new system on trial
-  bool is_shut_down = false;         // it has announced a shutdown, and has not returned
-  bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
-  std::string system_error;          // why its last system from `bundle apply` has failed
+  bool encrypts = false;             // it takes part in the default encryption of networks
+  bool has_lost_wireguard = false;
+  bool is_rebooting = false;    // it has a new system on trial
+  bool is_shut_down = false;    // it has announced a shutdown, and has not returned
+  bool lacks_key_list = false;  // it could not take the cluster's list of signing keys
+  std::string system_error;     // why its last system from `bundle apply` has failed
   std::string address;
   Labels labels;
   Role role = Role::kNone;
@@ -145,7 +147,9 @@ struct NodeOverview {
       field(25, "SystemError", &NodeOverview::system_error),
       field(26, "ShutDown", &NodeOverview::is_shut_down),
       field(29, "LacksKeyList", &NodeOverview::lacks_key_list),
-      field(35, "WantedName", &NodeOverview::wanted_name));
+      field(35, "WantedName", &NodeOverview::wanted_name),
+      field(36, "Encrypts", &NodeOverview::encrypts),
+      field(37, "LostWireGuard", &NodeOverview::has_lost_wireguard));
 };
 
 // Some slots of a service, each counted by its newest task.

@@ -206,6 +206,18 @@ void check_clock(const Overview& overview, const NodeOverview& node, const Findi
              has_chrony ? "edgeswarm time ls" : "on {}: sudo apt install chrony");
 }
 
+void check_secrecy(const Overview& overview, const NodeOverview& node, const Findings& found) {
+  if (node.readings && !node.readings->superseded_state.empty())
+    found.warn("old-state-kept",
+               "it keeps the cluster's state from before the restore, with all its secrets",
+               "on {}, once you miss nothing: sudo rm -r " + node.readings->superseded_state);
+  if (node.has_lost_wireguard && overview.nodes.size() > 1)
+    found.error("wireguard-lost",
+                "its kernel has lost WireGuard, so in encrypted networks its tasks reach no other "
+                "board; install that module again, and reboot",
+                "on {}: sudo modprobe wireguard");
+}
+
 }  // namespace
 
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
@@ -254,6 +266,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (node.readings && !node.readings->report_error.empty())
     found.warn("report-failing", node.readings->report_error,
                "check the server, and report-url in edgeswarm.conf on {}");
+  check_secrecy(overview, node, found);
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);

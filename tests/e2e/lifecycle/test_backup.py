@@ -131,7 +131,9 @@ def test_restore(lab):
     new = lab["new"]
     shims = lab["w1"].shims()
     output = restore(new, lab.backup, wait_s=20)
-    assert "removed and join tokens that were rotated since the backup are valid again" in output
+    assert "nodes that were removed since the backup are valid again" in " ".join(output.split())
+    for role in ("worker", "manager"):
+        assert new.es("join-token", "-q", role) in output[:output.index("Waiting up to")]
     lab.wait_ready(["new", *WORKERS], 1)
     assert {task["ID"] for task in new.wait_running("web", 3)} == {one.task for one in lab.responders}
     assert [task["ID"] for task in new.running("one")] == [lab.one]
@@ -140,7 +142,10 @@ def test_restore(lab):
     assert lab["w1"].shims() == shims
     wait_for("the end of the task whose service is not in the backup", lambda: lab.later not in lab["w2"].tasks_with_shims())
     assert output_of(new.es, "--secret", "password", *on("w2"), *shell("cat /run/secrets/password; echo")) == [SECRET]
-    assert new.es("join-token", "-q", "worker") != lab.token  # it has another address
+    stranger = lab.board("stranger")
+    stranger.expect_refusal("token", "join", "--token", lab.token, f"{new.ip}:2377")
+    stranger.power_off()
+    del lab.boards["stranger"]
     assert "gone" in new.nodes()
 
 

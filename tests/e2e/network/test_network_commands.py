@@ -121,3 +121,21 @@ def test_limits(lab):
     for number in range(int(board.metric("edgeswarm_networks")), 1024):
         board.request("POST", "/networks/create", {"Name": f"network{number}"})
     expect_refusal(lab, "network create -d overlay more", "its limit of 1024 networks")
+
+
+def test_options_that_restrict_a_bridge_are_refused(lab):
+    manager = lab["m1"]
+    for option, value in (("host_binding_ipv4", "127.0.0.1"), ("enable_icc", "false")):
+        name = f"com.docker.network.bridge.{option}"
+        manager.expect_refusal("remove it", "network", "create", "--opt", f"{name}={value}", "closed")
+        stack = {"services": {"db": {"image": "busybox"}}, "networks": {"default": {"driver_opts": {name: value}}}}
+        manager.expect_refusal(option, "stack", "deploy", "-c", lab.write("closed.yaml", json.dumps(stack)), "closed")
+
+
+def test_encryption_is_the_default(lab):
+    manager = lab["m1"]
+    for options, encryption in (((), "where-possible"), (("--opt", "encrypted"), "always"), (("--opt", "encrypted=false"), "off")):
+        manager.es("network", "create", *options, "chosen")
+        assert manager.get("/networks/chosen")["Encryption"] == encryption
+        manager.es("network", "rm", "chosen")
+    assert manager.get("/networks/ingress")["Encryption"] == "off"

@@ -97,7 +97,7 @@ def test_without_vxlan(lab):
 
 def test_plain(lab):
     """Tasks on two nodes reach each other, and the outside reaches them."""
-    tasks = start(lab, "plain")
+    tasks = start(lab, "plain", "--opt", "encrypted=false")
     assert is_plaintext_on_lan(lab, tasks), "expected plaintext on the LAN"
     for name in NODES:
         wait_for(f"a response from {name}",

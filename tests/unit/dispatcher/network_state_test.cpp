@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/dispatcher/network_state.h"
 #include "tests/unit/dispatcher/fixture.h"
 
 namespace es::dispatcher {
@@ -159,6 +160,44 @@ TEST_CASE("all nodes get the tasks of a service that publishes a port") {
            NetworkFixture::removal_of(task)});
   f.receive(known);
   CHECK(known.empty());
+}
+
+TEST_CASE("a network is encrypted by default between two nodes that both can") {
+  struct Kernel {
+    uint32_t level;
+    const char* key;
+    bool has_lost_wireguard;
+    bool encrypts;
+  };
+  const Kernel kernels[] = {{13, "key", false, true},
+                            {13, "", false, false},
+                            {13, "", true, true},
+                            {11, "key", false, false}};
+  const auto node_with = [](NodeId id, const Kernel& kernel) {
+    Node node;
+    node.id = id;
+    node.feature_level = kernel.level;
+    node.description.tunnel_key = kernel.key;
+    node.has_lost_wireguard = kernel.has_lost_wireguard;
+    return node;
+  };
+  for (const Kernel& here : kernels) {
+    for (const Kernel& there : kernels) {
+      NetworkFixture f;
+      f.network.id = NetworkId::draw(f.prng);
+      f.network.spec.name = "back";
+      f.network.spec.default_encryption = DefaultEncryption::kOn;
+      const Task other = f.member(NodeId::draw(f.prng), 3);
+      f.apply({f.network, node_with(f.board, here), node_with(other.node_id, there), other});
+      const auto state_of = [&](auto id) {
+        return state_for_node(f.tables, f.board, {f.network.id}, wire::NetworkStateId{id.bits})
+            .value();
+      };
+      CHECK(std::get<wire::NetworkRange>(state_of(f.network.id)).is_encrypted == here.encrypts);
+      CHECK(std::get<wire::Endpoint>(state_of(other.id)).addresses.at(0).is_encrypted ==
+            (here.encrypts && there.encrypts));
+    }
+  }
 }
 
 }  // namespace es::dispatcher

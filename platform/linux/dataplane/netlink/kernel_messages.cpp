@@ -191,11 +191,16 @@ WireGuardKeys wireguard_keys(std::string_view messages) {
   while (const auto device = take_next(messages)) {
     const std::string_view own = attribute(device->attributes, WGDEVICE_A_PUBLIC_KEY);
     if (!own.empty()) keys.own = own;
-    each_attribute(attribute(device->attributes, WGDEVICE_A_PEERS),
-                   [&](int, std::string_view peer) {
-                     keys.peers.emplace(attribute(peer, WGPEER_A_PUBLIC_KEY));
-                     return true;
-                   });
+    each_attribute(
+        attribute(device->attributes, WGDEVICE_A_PEERS), [&](int, std::string_view peer) {
+          const std::string key(attribute(peer, WGPEER_A_PUBLIC_KEY));
+          keys.peers.insert(key);
+          // A peer with many addresses goes on in the next message, without this time.
+          keys.last_handshakes_s.emplace(
+              key,
+              std::max<int64_t>(native<int64_t>(attribute(peer, WGPEER_A_LAST_HANDSHAKE_TIME)), 0));
+          return true;
+        });
   }
   keys.peers.erase("");
   return keys;

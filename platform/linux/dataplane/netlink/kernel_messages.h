@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -65,6 +66,7 @@ uint16_t generic_family_id(std::string_view messages);
 struct WireGuardKeys {
   std::string own;  // public; empty: it has none
   std::set<std::string> peers;
+  std::map<std::string, int64_t> last_handshakes_s;  // by peer, since 1970; 0: none
 };
 WireGuardKeys wireguard_keys(std::string_view messages);
 

@@ -325,6 +325,14 @@ Rule& Rule::saddr_in(const std::string& addresses) {
   return load_address(kSource, kRegister).lookup(addresses, 0, std::nullopt);
 }
 
+Rule& Rule::address_not_in(AddressField which, const std::string& addresses) {
+  return load_address(which, kRegister).add("lookup", [&] {
+    message_.add_text(NFTA_LOOKUP_SET, addresses);
+    add_u32(message_, NFTA_LOOKUP_SREG, kRegister);
+    add_u32(message_, NFTA_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
+  });
+}
+
 Rule& Rule::counter_name(const std::string& counter) {
   return add("objref", [&] {
     add_u32(message_, NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);

@@ -86,10 +86,15 @@ class Rule {
   Rule& ct_mark_set_bits(uint32_t bits);  // ct mark set ct mark | BITS
   // Sets ct mark to the last two bytes of ether saddr, and these bits.
   Rule& ct_mark_set_ether_saddr(uint32_t bits);
-  Rule& meta_mark_set_ct_mark();                   // meta mark set ct mark, for policy routing
-  Rule& meta_mark_any(uint32_t bit);               // meta mark & BIT != 0
-  Rule& meta_mark_clear();                         // meta mark set 0
-  Rule& saddr_in(const std::string& addresses);    // ip saddr @SET (kAddresses)
+  Rule& meta_mark_set_ct_mark();                 // meta mark set ct mark, for policy routing
+  Rule& meta_mark_any(uint32_t bit);             // meta mark & BIT != 0
+  Rule& meta_mark_clear();                       // meta mark set 0
+  Rule& saddr_in(const std::string& addresses);  // ip saddr @SET (kAddresses)
+  // ip saddr != @SET, ip daddr != @SET (kAddresses)
+  Rule& saddr_not_in(const std::string& addresses) { return address_not_in(kSource, addresses); }
+  Rule& daddr_not_in(const std::string& addresses) {
+    return address_not_in(kDestination, addresses);
+  }
   Rule& counter_name(const std::string& counter);  // counter name COUNTER; see new_counter()
   // ip saddr . ip daddr @SET (kAddressPairs); compares the last 32 bits of each.
   Rule& saddr_daddr_in(const std::string& pairs);
@@ -135,6 +140,7 @@ class Rule {
   Rule& load_payload(uint32_t header, uint32_t offset, uint32_t size, uint32_t to);
   Rule& load_address(AddressField which, uint32_t to);
   Rule& lookup(const std::string& set, uint32_t id, std::optional<uint32_t> value_to);
+  Rule& address_not_in(AddressField which, const std::string& addresses);
   Rule& cmp_address(AddressField which, const IpRange& range, uint32_t op);
   uint32_t offset_of(AddressField which) const;
   // The register after an address

@@ -34,7 +34,7 @@ Result<int> network_create(Call& call) {
   syntax.flag(ipv6, "ipv6", "Enable IPv6");
   syntax.flag(internal, "internal", "Block external access from the network");
   syntax.texts(options, "o,opt", "KEY[=VALUE]",
-               "Driver option: encrypted, or com.docker.network.driver.mtu=BYTES");
+               "Driver option: encrypted, encrypted=false, or com.docker.network.driver.mtu=BYTES");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
   syntax.flag(attachable, "attachable",
               "Accepted for compatibility with Docker; all tasks can be attached");

@@ -3,8 +3,10 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
@@ -113,11 +115,15 @@ Status read_addresses(const RangeForm& form, NetworkSpec& spec) {
 
 Status read_options(const Labels& options, NetworkSpec& spec) {
   for (const auto& [name, value] : options) {
-    if (name == kEncryptedOption) {  // Docker ignores the value, too
-      spec.encrypted = true;
+    if (name == kEncryptedOption) {  // Docker ignores the value.
+      spec.encrypted = lowered(value) != "false";
+      spec.default_encryption =
+          spec.encrypted ? DefaultEncryption::kNone : DefaultEncryption::kDeclined;
       continue;
     }
     if (name.starts_with(kBridgeOptionPrefix)) {
+      if (const auto refusal = refusal_of_bridge_option(name, value); !refusal.empty())
+        return unsupported("option " + name + " is not supported: " + std::string(refusal));
       spec.bridge_options[name] = value;
       continue;
     }
@@ -159,8 +165,18 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   spec.ipv6 = form.ipv6;
   spec.is_named_bridge = is_named_bridge;
   for (const RangeForm& range : form.ipam.config) ES_CHECK(read_addresses(range, spec));
+  spec.default_encryption = DefaultEncryption::kOn;
   ES_CHECK(read_options(form.options, spec));
   return spec;
+}
+
+std::string drop_default_encryption(uint32_t feature_level, NetworkSpec& spec) {
+  if (feature_level >= kDefaultEncryptionLevel ||
+      std::exchange(spec.default_encryption, DefaultEncryption::kNone) != DefaultEncryption::kOn)
+    return {};
+  return "the traffic of network " + spec.name +
+         " is in clear, because a manager has an older edgeswarm; create the network again after "
+         "the upgrade, or give it the option encrypted";
 }
 
 }  // namespace es::daemon::api

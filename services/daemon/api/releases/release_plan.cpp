@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/container_name.h"
 #include "core/model/static_address.h"
+#include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/scheduler/forecast.h"
 #include "core/state/constraint.h"
@@ -40,12 +41,16 @@ std::vector<std::string> network_differences(const Network& network, const Netwo
     one.labels.erase(kReservedAddressesLabel);
     return one.labels;
   };
+  // A network of an earlier version stays in clear, whatever the default is now.
+  const bool changes_default = spec.default_encryption != DefaultEncryption::kNone &&
+                               wanted.default_encryption != spec.default_encryption;
   const std::pair<const char*, bool> keys[] = {
       {"labels", labels_in(wanted) != labels_in(spec)},
       {"attachable", wanted.attachable != spec.attachable},
       {"internal", wanted.internal != spec.internal},
       {"enable_ipv6", wanted.ipv6 != spec.ipv6},
-      {"driver_opts", wanted.encrypted != spec.encrypted || wanted.mtu != spec.mtu},
+      {"driver_opts",
+       wanted.encrypted != spec.encrypted || changes_default || wanted.mtu != spec.mtu},
       {"ipam", wanted.subnet.value_or(network.subnet) != network.subnet ||
                    wanted.ip_range != spec.ip_range || gateway_of(wanted) != gateway_of(spec) ||
                    (wanted.ipv6_prefix != 0 && wanted.ipv6_prefix != network.ipv6_prefix)}};
@@ -227,6 +232,8 @@ class ReleasePlanner {
     if (one.spec.is_null()) {
       ServiceSpec user;
       user.task.own().networks = {{one.name, {}}};
+      if (const Ref<Network> external = draft_.network_by_name(one.name))
+        warn_of_clear_traffic(external->spec);
       return resolve_networks(draft_, user).ok() ? Status() : missing_external(one);
     }
     json::UnknownNames unknown;
@@ -240,6 +247,9 @@ class ReleasePlanner {
       tell(plan_.preparation_lines, "remove", subject + ", which Docker Compose has left");
       existing = nullptr;
     }
+    const std::string dropped = drop_default_encryption(draft_.base().feature_level(), spec);
+    if (!existing) warn_once(dropped);
+    warn_of_clear_traffic(existing ? existing->spec : spec);
     if (!existing) {
       tell(plan_.preparation_lines, "create", subject);
       return prepare(orchestrator::CreateNetwork{std::move(spec)});
@@ -259,6 +269,16 @@ class ReleasePlanner {
         subject + " exists, and differs in " + joined_with(keys, ", ") +
         "; a network in use cannot change, so give it another name, or run `edgeswarm stack rm " +
         stack + "` first");
+  }
+
+  void warn_once(const std::string& warning) {
+    if (!warning.empty() && std::ranges::count(plan_.response.warnings, warning) == 0)
+      plan_.response.warnings.push_back(warning);
+  }
+
+  void warn_of_clear_traffic(const NetworkSpec& network) {
+    if (network.default_encryption == DefaultEncryption::kOn)
+      warn_once(orchestrator::clear_traffic_warning(draft_));
   }
 
   // Returns false if no version of the file has this content. The digest then stands in for it.

@@ -155,6 +155,11 @@ Json network_document(const Network& network) {
   for (const auto& [name, value] : network.spec.bridge_options) out["Options"][name] = value;
   if (network.spec.mtu != 0) out["Options"][kMtuOption] = std::to_string(network.spec.mtu);
   if (network.spec.encrypted) out["Options"][kEncryptedOption] = "";
+  const DefaultEncryption by_default = network.spec.default_encryption;
+  if (by_default == DefaultEncryption::kDeclined) out["Options"][kEncryptedOption] = "false";
+  out["Encryption"] = network.spec.encrypted                 ? "always"
+                      : by_default == DefaultEncryption::kOn ? "where-possible"
+                                                             : "off";
   return out;
 }
 
@@ -239,6 +244,9 @@ void create_network(const CallPtr& call) {
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
+  const std::string dropped =
+      drop_default_encryption(call->cluster.tables()->feature_level(), spec);
+  warning += (warning.empty() || dropped.empty() ? "" : "; ") + dropped;
   for (const auto& [name, value] : spec.bridge_options) {
     if (!warning.empty()) warning += "; ";
     warning += "option " + shortened(name) + " is ignored, as an overlay has no bridge";

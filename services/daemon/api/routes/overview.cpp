@@ -66,6 +66,8 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
   from_string(to_string(view.state), out.state);
   out.availability = node.spec.availability;
   out.is_shut_down = node.is_shut_down;
+  out.encrypts = encrypts_by_default(node);
+  out.has_lost_wireguard = node.has_lost_wireguard;
   out.is_reachable = view.is_reachable;
   out.message = view.message;
   out.data_path = view.data_path_message;
