@@ -79,6 +79,22 @@ es_fuzz(alert_lines LIBS es_cli)
 es_fuzz(ssh_url SOURCES services/client/engine/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
+es_fuzz(file_list LIBS es_linux_layers)
+es_fuzz(recipe LIBS es_linux_layers)
+es_fuzz(user_database SOURCES platform/linux/runtime/user_database.cpp LIBS es_linux_os)
+es_fuzz(backup_stream LIBS es_wire es_model)
+set(bundle_sources services/shared/bundle/bundle_file.cpp services/shared/bundle/key_list.cpp services/shared/bundle/manifest.cpp
+                   services/shared/upgrade/transfer.cpp)
+es_fuzz(upgrade_transfer SOURCES ${bundle_sources} LIBS es_json es_linux_layers)
+es_fuzz(remote_bundle
+        SOURCES ${bundle_sources} services/onboard/updater/bundle_download.cpp services/onboard/updater/remote_bundle.cpp
+                services/shared/http/message.cpp services/shared/registry/settings.cpp services/shared/registry/url.cpp
+                services/shared/registry/web_client.cpp
+        LIBS es_json es_linux_layers es_linux_http_client es_version)
+es_fuzz(blob_exchange
+        SOURCES services/daemon/distribution/blob_client.cpp services/daemon/distribution/blob_server.cpp
+                services/daemon/distribution/part_cache.cpp services/daemon/distribution/part_reader.cpp
+        LIBS es_core_distribution es_json es_linux_layers es_linux_loop)
 
 get_property(targets GLOBAL PROPERTY es_fuzz_targets)
 add_custom_target(fuzz_targets DEPENDS ${targets})
