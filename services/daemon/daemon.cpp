@@ -79,9 +79,10 @@ Status Daemon::open_services(std::string_view unlock_key) {
   host_->query_runtime_version(settings_.runtime);
   api_.emplace(*resources_, *membership_);
   ES_CHECK(api_->open());
-  watchdog_.emplace(loop, member_, *membership_, log.with_component("watchdog"));
-  enrollment_.emplace(loop, settings_, member_, *membership_, log.with_component("enrollment"));
-  image_converter_.emplace(
+  background_.watchdog.emplace(loop, member_, *membership_, log.with_component("watchdog"));
+  background_.enrollment.emplace(loop, settings_, member_, *membership_,
+                                 log.with_component("enrollment"));
+  background_.image_converter.emplace(
       loop, post_, images_->store(), [this] { return may_return_to_first_level(); },
       log.with_component("images"));
   return {};

@@ -65,9 +65,12 @@ class Daemon {
   std::optional<ApiServer> api_;
   // Its destructor stops the member, which fails the API's waiting requests; these use `api_`
   std::optional<MembershipSteps> steps_;
-  std::optional<Watchdog> watchdog_;
-  std::optional<Enrollment> enrollment_;
-  std::optional<distribution::ImageConverter> image_converter_;
+  // The work that no client waits for.
+  struct {
+    std::optional<Watchdog> watchdog;
+    std::optional<Enrollment> enrollment;
+    std::optional<distribution::ImageConverter> image_converter;
+  } background_;
   std::optional<loop::Timer> disarm_timer_;
 };
 

@@ -72,7 +72,7 @@ class Page:
     def struct_rows(self, body):
         """Members of one type share a row if their names need no explanation."""
         rows = {}
-        for name, member in re.findall(r'field\(\d+,\s*"(\w+)",\s*&\w+::(\w+)\)', body):
+        for name, member in re.findall(r'field\(\d+,\s*"(\w+)",\s*&\w+::(\w+)[,)]', body):
             found = re.search(rf"((?:^  //.*\n)*)^  ([\w:<>, ]+) {member}(?: = [^;]*)?;( *//.*)?", body, re.M)
             meaning = prose(found[1] + (found[3] or ""))
             rows.setdefault((self.type_text(found[2]), meaning, name if meaning else None), []).append(f"`{name}`")

@@ -61,7 +61,7 @@ def broken_promises(listed, retired, rows):
     for key, description in rows:
         if current.setdefault(key, description) != description:
             yield f"{key} is used twice: for `{current[key]}` and for `{description}`"
-    replicated = permanent_owners(listed, ("state::Change",))
+    replicated = set(permanent_owners(listed, ("state::Change",))) & set(map(owner_of, listed))
     for key, description in current.items():
         is_field = number_of(key) is not None and not key.startswith("variant<") and '"' not in description.partition(" = ")[0]
         if is_field and key not in listed and owner_of(key) in replicated and " since " not in description:

@@ -26,6 +26,7 @@ KEPT = {
     "core/node/local_node.h: refused_messages": "to see that a message was refused",
     "core/raft/raft.cpp: set_election_timeout": "for the command `timeout` of scenarios",
     "core/raft/raft.h: ignored_messages": "to see that a message was ignored",
+    "platform/linux/layers/scratch_memory.h: deallocate": "the standard containers call it",
     "platform/linux/transport/peer_links.cpp: queued_bytes": "to see that a queue is bounded",
 }
 

@@ -3,8 +3,8 @@
 
 usage: EDGESWARM=build/dev/edgeswarm tests/data/freeze_site.py
 
-Run it as root on x86-64, with a build of that commit in the preset dev. The keys in the archive belong to no real cluster. To keep the archive
-small, the images have only one file, and the tasks run the machine's busybox.
+Run it as root on x86-64, with a build of that commit in the preset dev. The keys in the archive belong to no real cluster. To keep the
+archive small, the images have only one file, and the tasks run the machine's busybox.
 """
 import json
 import os

@@ -88,7 +88,7 @@ set(bundle_sources services/shared/bundle/bundle_file.cpp services/shared/bundle
 es_fuzz(upgrade_transfer SOURCES ${bundle_sources} LIBS es_json es_linux_layers)
 es_fuzz(remote_bundle
         SOURCES ${bundle_sources} services/onboard/updater/bundle_download.cpp services/onboard/updater/remote_bundle.cpp
-                services/shared/http/message.cpp services/shared/registry/settings.cpp services/shared/registry/url.cpp
+                services/shared/http/message.cpp services/shared/registry/url.cpp
                 services/shared/registry/web_client.cpp
         LIBS es_json es_linux_layers es_linux_http_client es_version)
 es_fuzz(blob_exchange

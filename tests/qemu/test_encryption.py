@@ -145,7 +145,8 @@ def test_reboot_an_hour_behind_without_a_leader(lab):
         began = time.monotonic()
         wait_for("an answer", lambda: fetch(behind, address) == peer.name, 10, 0.5)
         print(f"answered after {time.monotonic() - began:.0f} s")
-    with capture(lab) as sources, firewall(lab.lan.machine, "forward", "meta l4proto { tcp, udp } th dport { 123, 2377, 7946 } drop", "bridge"):
+    rule = "meta l4proto { tcp, udp } th dport { 123, 2377, 7946 } drop"
+    with capture(lab) as sources, firewall(lab.lan.machine, "forward", rule, "bridge"):
         reboot(3600)
         log_size = peer.log_size()
         reboot(-3600)
@@ -180,7 +181,8 @@ def test_failover(lab):
     manager = lab.leader(60)
     repeat(manager, "swarm", "update", "--dispatcher-heartbeat", "60s")
     repeat(manager, "service", "update", "-d", "--force", "--update-parallelism", "0", "s_web")
-    wait_for("the end of the update", lambda: manager.es("service", "inspect", "-f", "{{.UpdateStatus.State}}", "s_web") == "completed", 60, 1)
+    wait_for("the end of the update",
+             lambda: manager.es("service", "inspect", "-f", "{{.UpdateStatus.State}}", "s_web") == "completed", 60, 1)
     expect_encrypted_traffic(lab, running(lab))
 
 
@@ -207,7 +209,8 @@ def test_board_without_wireguard(lab):
     board.es("leave")
     repeat(manager, "node", "rm", "--force", "n4")
     repeat(board, "join", manager.es("join-token", "-q", "worker"))
-    assert "in clear for the tasks on 1 node (n4)" in " ".join(repeat(manager, "stack", "deploy", "-d", "-c", "/files/s.yaml", "s").stderr.split())
+    deployed = repeat(manager, "stack", "deploy", "-d", "-c", "/files/s.yaml", "s")
+    assert "in clear for the tasks on 1 node (n4)" in " ".join(deployed.stderr.split())
     assert "tasks on n4 is in clear" in " ".join(manager.call("doctor", "--site").stdout.split())
     expect_traffic(running(lab))
     expect_encrypted_traffic(lab, [one for one in running(lab) if one is not board])

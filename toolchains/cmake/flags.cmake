@@ -58,7 +58,7 @@ elseif(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
 endif()
 
 # es_omit_unwind_tables(): makes the targets that follow in and below this directory smaller in the 64-bit products. Only the API
-# catches exceptions, those of nlohmann/json. The daemon is linked first, so its copies of shared templates stay (decision 0043).
+# catches exceptions, those of nlohmann/json. The API is linked first, so its copies of shared templates stay (decision 0043).
 function(es_omit_unwind_tables)
   if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
     add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")

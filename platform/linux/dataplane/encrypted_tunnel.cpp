@@ -35,6 +35,17 @@ void EncryptedTunnel::remove(NodeId node, const IpAddress& address) {
     changed_.insert(node);
 }
 
+void EncryptedTunnel::remove_bypass(NetworkId network, const IpAddress& address) {
+  const auto found = bypasses_.find(network);
+  if (found != bypasses_.end() && found->second.erase(address) > 0 && found->second.empty())
+    bypasses_.erase(found);
+}
+
+std::set<IpAddress> EncryptedTunnel::bypasses_of(NetworkId network) const {
+  const auto found = bypasses_.find(network);
+  return found == bypasses_.end() ? std::set<IpAddress>() : found->second;
+}
+
 void EncryptedTunnel::update_peer(const wire::PeerRecord& record) {
   WireGuardPeer& wanted = peers_[record.id].wanted;
   const uint32_t ip = parse_ipv4(record.ip).value_or(0);

@@ -24,6 +24,12 @@ class EncryptedTunnel {
   // Adds or removes the address of a task on `node` (an allowed IP of that peer).
   void add(NodeId node, const IpAddress& address);
   void remove(NodeId node, const IpAddress& address);
+  // Adds or removes the address of another node's task that is reached through the plain tunnel.
+  void add_bypass(NetworkId network, const IpAddress& address) {
+    bypasses_[network].insert(address);
+  }
+  void remove_bypass(NetworkId network, const IpAddress& address);
+  std::set<IpAddress> bypasses_of(NetworkId network) const;
   // Sets the endpoint and public key of a peer. forget() removes the peer.
   void update_peer(const wire::PeerRecord& record);
   void forget(NodeId node);
@@ -53,6 +59,7 @@ class EncryptedTunnel {
 
   crypto::Secret key_;
   std::map<NodeId, Peer> peers_;
+  std::map<NetworkId, std::set<IpAddress>> bypasses_;
   std::set<NodeId> changed_;
   std::set<std::string> stale_keys_;  // that the device has, but no peer
   int device_ = 0;                    // 0: closed

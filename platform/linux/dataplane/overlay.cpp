@@ -93,8 +93,7 @@ void Overlay::note_clear_addresses(const wire::Endpoint& task) {
   if (task.node == here_.id) return;
   for (const NetworkAddress& one : task.addresses) {
     if (one.is_encrypted || !is_shared(one)) continue;
-    for (const IpAddress& address : addresses_of(one))
-      clear_addresses_[one.network].insert(address);
+    for (const IpAddress& address : addresses_of(one)) encrypted_.add_bypass(one.network, address);
   }
 }
 
@@ -151,10 +150,7 @@ void Overlay::forget_routes(const wire::Endpoint& task) {
   for (const NetworkAddress& one : task.addresses) {
     for (const IpAddress& address : addresses_of(one)) {
       if (one.is_encrypted) encrypted_.remove(task.node, address);
-      const auto clear = clear_addresses_.find(one.network);
-      if (clear != clear_addresses_.end() && clear->second.erase(address) > 0 &&
-          clear->second.empty())
-        clear_addresses_.erase(clear);
+      encrypted_.remove_bypass(one.network, address);
       removals_.push_back(remove_route(address));
     }
   }
@@ -327,9 +323,7 @@ FirewallSpec Overlay::rules() const {
     if (range.ipv6_prefix != 0) both.insert(IpRange(range.ipv6_prefix));
     (range.is_ingress ? rules.ingress : rules.networks).insert(both.begin(), both.end());
     if (range.is_encrypted) rules.encrypted.insert(both.begin(), both.end());
-    const auto clear = clear_addresses_.find(id);
-    if (range.is_encrypted_by_default && clear != clear_addresses_.end())
-      rules.clear_tasks.insert(clear->second.begin(), clear->second.end());
+    if (range.is_encrypted_by_default) rules.clear_tasks.merge(encrypted_.bypasses_of(id));
   }
   for (const auto& [id, peer] : peers_) {
     if (const auto ip = parse_ipv4(peer.ip)) rules.nodes.insert(*ip);

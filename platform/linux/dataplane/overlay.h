@@ -95,8 +95,6 @@ class Overlay {
   wire::PeerRecord here_;
   NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
-  // The addresses of other nodes' tasks that are reached through the plain tunnel.
-  std::map<NetworkId, std::set<IpAddress>> clear_addresses_;
   std::set<ServiceId> static_source_services_;  // see wire::ServiceVip::is_source
   std::set<ServiceId> keep_source_services_;    // with source=keep
   bool has_return_rules_ = true;                // perhaps of an earlier daemon

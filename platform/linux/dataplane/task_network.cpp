@@ -149,10 +149,10 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
                balancer_.retry();
                reconcile_or_log();
              }),
-      table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
-      tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
-                    [this] { static_cast<void>(reconcile().ok()); }),
-      handshake_watch_(loop, std::bind_front(&TaskNetwork::check_handshake, this)),
+      watches_{{loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }},
+               {loop, device_failures([this](int device) { return overlay_.uses(device); }),
+                [this] { static_cast<void>(reconcile().ok()); }},
+               {loop, std::bind_front(&TaskNetwork::check_handshake, this)}},
       unleased_(loop, [this] { reconcile_or_log(); }),
       task_routes_(loop, directory_ + ".addresses",
                    std::bind_front(&TaskNetwork::set_up_outside, this), log_),
@@ -230,7 +230,7 @@ Status TaskNetwork::install_all() {
 
 Status TaskNetwork::install_rules() {
   is_clean_ = false;
-  if (table_watch_.has_changes()) {
+  if (watches_.table.has_changes()) {
     if (installed_) log_.warn("restoring firewall rules that another program has changed");
     installed_.reset();
     has_udp_flows_ = true;  // or not: the counter may be gone
@@ -255,33 +255,33 @@ Status TaskNetwork::install_rules() {
     ES_CHECK(
         nft::commit(netfilter_, std::move(changes), "cannot change the firewall rules of tasks"));
   } else {
-    ES_CHECK(table_watch_.restart());  // first, or a change could be missed
+    ES_CHECK(watches_.table.restart());  // first, or a change could be missed
     ES_TRY(has_written, install_firewall(netfilter_, rules, std::move(changes), has_udp_flows_));
   }
   installed_ = std::move(rules);
   if (!has_udp_flows_) stale.backends.clear();
   delete_conntrack_entries(netfilter_, stale);
-  return has_written ? table_watch_.restart() : Status();
+  return has_written ? watches_.table.restart() : Status();
 }
 
 Status TaskNetwork::install_routes() {
-  const bool restores = tunnel_watch_.has_changes();
+  const bool restores = watches_.tunnel.has_changes();
   if (restores) {
     log_.warn("restoring routes that another program has removed");
     overlay_.forget_installed();
-    ES_CHECK(tunnel_watch_.restart());
+    ES_CHECK(watches_.tunnel.restart());
   }
   const unsigned tunnel = restores ? if_nametoindex(kOverlayDevice) : 0;
   Status reconciled = overlay_.reconcile();
   if (!overlay_.is_encrypting())
-    handshake_watch_.stop();
+    watches_.handshakes.stop();
   else if (reconciled.ok())
-    reconciled = handshake_watch_.start();
+    reconciled = watches_.handshakes.start();
   // The other program may have undone a repair already, so that notification must be kept. All
   // others are about our own changes.
   const bool is_same_tunnel = tunnel != 0 && tunnel == if_nametoindex(kOverlayDevice);
   if (is_same_tunnel && reconciled.ok()) return {};
-  ES_CHECK(tunnel_watch_.restart());
+  ES_CHECK(watches_.tunnel.restart());
   // If a device failed during our own changes, its notification was dropped with theirs.
   if (reconciled.ok() && overlay_.has_failed_device()) {
     log_.warn("restoring a tunnel that another program has removed");
@@ -306,14 +306,14 @@ void TaskNetwork::clean_up() {
   is_clean_ = true;
   forwarding_.stop();
   static_cast<void>(overlay_.reconcile().ok());
-  handshake_watch_.stop();
+  watches_.handshakes.stop();
   remove_probe_namespace(probe_path());
   last_rules_ = {};
   balancer_.changes();  // releases the reserved ports
   remove_firewall(netfilter_);
   installed_.reset();
-  static_cast<void>(table_watch_.restart().ok());
-  static_cast<void>(tunnel_watch_.restart().ok());
+  static_cast<void>(watches_.table.restart().ok());
+  static_cast<void>(watches_.tunnel.restart().ok());
   retry_.cancel();
 }
 

@@ -124,9 +124,12 @@ class TaskNetwork {
   ConnectionReaper reaper_;
   StateJournal journal_{directory_ + ".journal", [this] { return snapshot(); }};
   loop::Timer retry_;
-  KernelWatch table_watch_;
-  KernelWatch tunnel_watch_;
-  HandshakeWatch handshake_watch_;
+  // What the kernel reports, and what may need a repair.
+  struct {
+    KernelWatch table;
+    KernelWatch tunnel;
+    HandshakeWatch handshakes;
+  } watches_;
   UnleasedAddressWatch unleased_;
   TaskRoutes task_routes_;
   Forwarding forwarding_;

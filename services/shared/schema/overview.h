@@ -105,11 +105,11 @@ struct NodeOverview {
   bool has_task_networks = true;     // the kernel can give tasks their own network
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
   bool encrypts = false;             // it takes part in the default encryption of networks
-  bool has_lost_wireguard = false;
-  bool is_rebooting = false;    // it has a new system on trial
-  bool is_shut_down = false;    // it has announced a shutdown, and has not returned
-  bool lacks_key_list = false;  // it could not take the cluster's list of signing keys
-  std::string system_error;     // why its last system from `bundle apply` has failed
+  bool has_lost_wireguard = false;   // its kernel had WireGuard, and lacks it now
+  bool is_rebooting = false;         // it has a new system on trial
+  bool is_shut_down = false;         // it has announced a shutdown, and has not returned
+  bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
+  std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
   Labels labels;
   Role role = Role::kNone;

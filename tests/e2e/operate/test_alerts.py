@@ -168,8 +168,9 @@ def test_update_that_goes_back(lab, hooks, team):
 
 def test_output_of_a_task_is_redacted(lab, hooks, team):
     since = wait_quiet(lab)
-    lab.leader().es("service", "create", "-d", "--name", "talker", "--health-cmd", "echo password tulip-7; exit 1", "--health-interval", "1s",
-                    "--health-retries", "1", "--restart-delay", "1s", "--stop-grace-period", "0s", "busybox", "sleep", "1d")
+    lab.leader().es("service", "create", "-d", "--name", "talker", "--health-cmd", "echo password tulip-7; exit 1",
+                    "--health-interval", "1s", "--health-retries", "1", "--restart-delay", "1s", "--stop-grace-period", "0s", "busybox",
+                    "sleep", "1d")
     wait_for("the alert", lambda: any("talker" in text and "«redacted»" in text for text in hooks.texts(TEAM, since)), 90, 0.5)
     assert "tulip-7" in lab.leader().es("service", "ps", "--no-trunc", "talker")
     lab.leader().es("service", "rm", "talker")

@@ -209,6 +209,10 @@ TEST_CASE("no network uses addresses like those of the nodes") {
   node.description.connected_ranges = {"10.0.0.0/9", "10.128.0.0/9"};
   draft.put(node);
   CHECK(choose_ingress(draft).to_string() == "10.254.0.0/16");
+  // The routes of a worker must not stop each new network.
+  CHECK(choose_subnet(draft, {}).value().to_string() == "10.214.0.0/24");
+  node.manager = ManagerInfo{1};
+  draft.put(node);
   CHECK(choose_subnet(draft, {}).error().code == Errc::kLimit);
 }
 

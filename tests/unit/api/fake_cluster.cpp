@@ -12,6 +12,7 @@ FakeCluster::FakeCluster() {
   state::Draft draft(tables_);
   Cluster cluster;
   cluster.id = ClusterId::draw(prng_);
+  cluster.feature_level = kFeatureLevel;
   cluster.join_secrets = {std::string(16, 'w'), std::string(16, 'm')};
   draft.put(cluster);
   propose(draft);

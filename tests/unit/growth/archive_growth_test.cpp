@@ -89,7 +89,8 @@ TEST_CASE("names of an image") {
     return images::docker_archive(image);
   };
   CHECK(refusal(archive(200)).empty());
-  CHECK(refusal(archive(100'000)) == "the image has more than 256 names");
+  CHECK(refusal(archive(20'000)) == "the image has more than 256 names");
+  CHECK(refusal(archive(100'000)) == "the JSON text has more than 30,000 values");
 }
 
 // Four indexes, each with many references to the next one: a limit on the depth is not enough.

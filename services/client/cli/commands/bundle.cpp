@@ -231,6 +231,12 @@ Status check_bundle_may_replace(const std::string& path) {
   return invalid(path + " exists, and is not a bundle; choose another file");
 }
 
+void declare_stack_contents(Syntax& syntax, bundles::StackOptions& stacks) {
+  syntax.flag(stacks.has_public_values, bundles::kPublicValuesFlag + 2,
+              "The values of .env, of env_file and of the environment are no secrets");
+  syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+}
+
 }  // namespace
 
 Result<int> bundle_key(Call& call) {
@@ -258,8 +264,7 @@ Result<int> bundle_key(Call& call) {
 Result<int> bundle_create(Call& call) {
   bundle::Manifest manifest{
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
-  std::string key_file, key_list_file;
-  std::string base_file, shared_directory;
+  std::string key_file, key_list_file, base_file, shared_directory;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
   bundles::StackOptions stacks;
@@ -280,9 +285,7 @@ Result<int> bundle_create(Call& call) {
   SiteFlags site;
   site.declare(syntax, stacks);
   declare_site_changes(syntax, manifest);
-  syntax.flag(stacks.has_public_values, bundles::kPublicValuesFlag + 2,
-              "The values of .env, of env_file and of the environment are no secrets");
-  syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+  declare_stack_contents(syntax, stacks);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.text(shared_directory, "shared", "DIR",
               "Put the images into this directory, for many bundles; publish it with them");
