@@ -76,12 +76,12 @@ def test_debug_symbols(preset):
 
 
 def test_exceptions_of_the_api_can_be_caught(preset):
-    """Only the daemon's part of services/ has unwind tables. No other copy of a template may replace one of its copies."""
+    """Only the API has unwind tables. No other copy of a template may replace one of its copies."""
     if preset == "armv7":
         pytest.skip("all layers of this product have unwind tables")
     frames = readelf("--debug-dump=frames,no-follow-links", built(preset, "edgeswarm")).split("Contents of the .debug_frame")[0]
     unwound = {int(start, 16) for start in re.findall(r" FDE .* pc=(\w+)\.\.", frames)}
-    services = built(preset, "services/liblayer_services.a")
+    services = built(preset, "services/liblayer_api.a")
     shared = set(re.findall(r" FUNC +WEAK +\w+ +\d+ (\S+)", readelf("--symbols", "--wide", services)))
     linked = re.findall(r": (\w+) +\w+ FUNC .* (\S+)$", readelf("--symbols", "--wide", built(preset, "edgeswarm.debug")), re.M)
     checked = {name: int(address, 16) in unwound for address, name in linked if name in shared and re.search("nlohmann|8function", name)}
