@@ -62,10 +62,8 @@ ssize_t TarReader::read(archive* reader, void* self, const void** bytes) {
   auto* tar = static_cast<TarReader*>(self);
   const uint64_t header_bytes =
       tar->delivered_bytes_ - tar->header_start_.value_or(tar->delivered_bytes_);
-  auto chunk = header_bytes <= tar->max_header_bytes_
-                   ? tar->from_->next()
-                   : over_limit("the attributes of a file take more than " +
-                                std::to_string(tar->max_header_bytes_ >> 10) + " KiB");
+  auto chunk =
+      header_bytes <= tar->max_header_bytes_ ? tar->from_->next() : tar->header_too_large();
   if (!chunk.ok()) {
     tar->source_error_ = chunk.error();
     archive_set_error(reader, EIO, "source failed");
@@ -85,9 +83,18 @@ std::string_view TarReader::missing_padding() const {
   return {kZeros, static_cast<size_t>(block_end - delivered_bytes_)};
 }
 
+Error TarReader::header_too_large() const {
+  return over_limit("the attributes of a file take more than " +
+                    std::to_string(max_header_bytes_ >> 10) + " KiB");
+}
+
+// libarchive refuses a very large header by its declared size, before it has read any of it.
 Error TarReader::last_error() const {
   if (source_error_) return *source_error_;
-  return invalid("not a complete tar archive: " + text(archive_error_string(reader_)));
+  const std::string message = text(archive_error_string(reader_));
+  if (message == "Special header too large" && max_header_bytes_ != UINT64_MAX)
+    return header_too_large();
+  return invalid("not a complete tar archive: " + message);
 }
 
 Result<bool> TarReader::next(TarEntry& out) {

@@ -70,6 +70,7 @@ class TarReader {
   bool has_end_marker() const;
 
  private:
+  Error header_too_large() const;
   Error last_error() const;
   static ssize_t read(archive* reader, void* self, const void** bytes);
   std::string_view missing_padding() const;

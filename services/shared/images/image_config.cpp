@@ -78,7 +78,7 @@ Result<ports::Image> read(const json::Json& document) {
 // Like Go's decoder, replaces bytes that are not UTF-8 with U+FFFD; json::print() does this.
 Result<json::Json> parse_as_docker(std::string_view text) {
   auto document = json::parse_image_document(text);
-  if (document.ok()) return document;
+  if (document.ok() || document.error().code == Errc::kLimit) return document;
   const auto readable = json::parse_image_document(json::print(std::string(text)));
   return readable.ok() ? json::parse_image_document(readable->get_ref<const std::string&>())
                        : document;

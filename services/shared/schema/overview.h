@@ -106,6 +106,7 @@ struct NodeOverview {
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
   bool encrypts = false;             // it takes part in the default encryption of networks
   bool has_lost_wireguard = false;   // its kernel had WireGuard, and lacks it now
+  bool has_cluster_secrets = false;  // it is a manager, or has not erased what it had as one
   bool is_rebooting = false;         // it has a new system on trial
   bool is_shut_down = false;         // it has announced a shutdown, and has not returned
   bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
@@ -149,7 +150,8 @@ struct NodeOverview {
       field(29, "LacksKeyList", &NodeOverview::lacks_key_list),
       field(35, "WantedName", &NodeOverview::wanted_name),
       field(36, "Encrypts", &NodeOverview::encrypts),
-      field(37, "LostWireGuard", &NodeOverview::has_lost_wireguard));
+      field(37, "LostWireGuard", &NodeOverview::has_lost_wireguard),
+      field(38, "HasClusterSecrets", &NodeOverview::has_cluster_secrets));
 };
 
 // Some slots of a service, each counted by its newest task.

@@ -85,7 +85,8 @@ def sign_again(lab, key, **changes):
 
 def test_nothing_secret_is_packed_without_a_key(lab):
     lab.write("password", "hush")
-    for args, reason in ((lab.stack, "needs a sealed stack"), (lab.stack[1:], "cannot contain secrets"),
+    for args, reason in ((lab.stack, "needs a sealed stack"), (lab.stack[1:], "--public-env"),
+                         (("--public-env", *lab.stack[1:]), "cannot contain secrets"),
                          (("--alerts", lab.write("alerts", f"a --url {URL}")), "cannot contain alerts"),
                          (("--site", "none.pub"), "none.pub"), (("--site", lab.key), "not the public key of a site")):
         assert reason in laptop(lab, "create", "-k", lab.key, "--site", "shop-7", *args, lab.file).stderr

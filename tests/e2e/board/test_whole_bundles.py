@@ -66,7 +66,8 @@ def test_failed_program_keeps_stacks_back(lab):
     await_outcome(lab, "failed")
     tick(lab, 0, "")
     assert deployed(lab) == [] and ("bundle-failed", "edgeswarm") in problems(lab["m1"])
-    tick(lab, 0, "Applied bundle", create(lab, 2, lab.binary))
+    # Beside a product lies its crun, which these boards lack, and which would make the bundle an upgrade.
+    tick(lab, 0, "Applied bundle", create(lab, 2, lab.write("builds/installed", pathlib.Path(lab.binary).read_bytes())))
     assert deployed(lab) == ["V=2"] and not {"bundle-failed", "upgrade-stopped"} & {kind for kind, _ in problems(lab["m1"])}
 
 

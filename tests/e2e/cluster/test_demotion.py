@@ -104,6 +104,7 @@ def test_removal_warns_without_a_confirmation(lab, manager, is_away):
     wait_for("the demotion", lambda: manager.call("node", "demote", board.name).returncode == 0)
     wait_for("a worker", lambda: not manager.nodes()[board.name]["ManagerStatus"], 40)
     if not is_away:
-        wait_for("the confirmation", lambda: not manager.get(f"/nodes/{board.name}")["Description"].get("HasClusterSecrets"))
+        wait_for("the confirmation", lambda: [
+            node["HasClusterSecrets"] for node in manager.get("/edgeswarm/v1/overview")["Nodes"] if node["Name"] == board.name] == [False])
     removed = manager.call("node", "rm", "--force", board.name)
     assert (removed.returncode, WARNING in " ".join(removed.stderr.split())) == (0, is_away), removed.stderr

@@ -1,6 +1,7 @@
 """A daemon is killed while it joins or leaves a cluster. The next one finds a complete membership
 or none."""
 import os
+import pathlib
 import threading
 import time
 
@@ -30,12 +31,21 @@ def kill_when(board, what, has_happened, delay_s=0):
     board.kill_daemon()
 
 
+def size_of(path):
+    try:
+        return os.path.getsize(path)
+    except FileNotFoundError:
+        return None
+
+
 def is_ready(manager, board):
     node = board.get("/info")["Swarm"]["NodeID"]
     return any(row["ID"] == node and row["Status"]["State"] == "ready" for row in manager.get("/nodes"))
 
 
 def kill_during_leave(board, name):
+    # A board that was killed before it had noted the use of its new key replaces its store once.
+    wait_for("a settled store", lambda: pathlib.Path(board.data_dir, "store/key-use").exists())
     # The daemon soon makes another file with this name, so watch the old one.
     old = os.open(os.path.join(board.data_dir, name), os.O_PATH)
     request_thread = threading.Thread(target=lambda: board.call("leave", "--force"))
@@ -86,7 +96,7 @@ def test_killed_while_locking(lab):
     plaintext_size = os.path.getsize(key)
     request_thread = threading.Thread(target=lambda: board.call("init", "--autolock"))
     request_thread.start()
-    kill_when(board, "a sealed key", lambda: os.path.getsize(key) != plaintext_size)
+    kill_when(board, "a sealed key", lambda: size_of(key) not in (None, plaintext_size))
     request_thread.join()
     is_complete = not os.path.exists(os.path.join(board.data_dir, "left"))
     assert not is_complete or os.path.exists(os.path.join(board.data_dir, "node.pem")), "expected an identity"

@@ -129,7 +129,8 @@ def test_autolock_follows_role(lab):
     """The lock follows the role and the setting; a manager without its key can leave."""
     change_lock(lab["w1"], lambda: lab["m1"].es("node", "promote", "w1"))
     lab.wait_ready(lab.boards, 4)
-    change_lock(lab["m3"], lambda: lab["m1"].es("node", "demote", "m3"))
+    lab["m1"].es("node", "demote", "m3")
+    wait_for("a key without a lock, after its renewal", lambda: len(key_file(lab["m3"])) == 32)
     assert [restart(lab["m3"]), restart(lab["w1"])] == ["active", "locked"]
     lab["w1"].docker("swarm", "leave", "--force")
     lab["w1"].es("init")

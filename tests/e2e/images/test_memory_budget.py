@@ -80,7 +80,8 @@ def test_concurrent_pulls_with_large_windows(lab, board):
 
 
 def test_refusals_name_the_limit(board):
-    assert "more than 256 KiB" in " ".join(load(board, archive_of(tar_of([with_attributes("one", 1_000)]))).stderr.split())
+    for count in (15, 1_000):
+        assert "more than 256 KiB" in " ".join(load(board, archive_of(tar_of([with_attributes("one", count)]))).stderr.split())
     layer = tar_of([member("zeros", data=bytes(80 << 20))])
     refused = load(board, archive_of(layer, compressed=zstd_frame(layer, 27)))
     assert "without --long" in " ".join(refused.stderr.split())

@@ -106,23 +106,6 @@ def test_prune(lab):
         assert output.splitlines()[1:] == removed, output
 
 
-def test_limits(lab):
-    """Ports and networks beyond the limits are refused, and all others are reserved."""
-    board = lab["m1"]
-    create_idle = "service create -d --replicas 0 -p {0}:{0} busybox".format
-    expect_refusal(lab, "service create -d -p 80:80/sctp busybox", "must be one of tcp, udp")
-    expect_refusal(lab, "service create -d -p 4790:80/udp busybox", "the nodes of the cluster use it")
-    for ports in ("10000-11023", "12000-13023"):
-        docker(lab, create_idle(ports))
-    expect_refusal(lab, create_idle(80), "would publish 2049 ports, but its limit is 2048")
-    assert board.metric("edgeswarm_published_ports") == 2048, "expected the limit in the metric"
-    wait_for("the last port to be reserved", lambda: "already in use" in board.machine.run(
-        "python3", "-c", "import socket; socket.socket().bind(('', 13023))", check=False).stderr)
-    for number in range(int(board.metric("edgeswarm_networks")), 1024):
-        board.request("POST", "/networks/create", {"Name": f"network{number}"})
-    expect_refusal(lab, "network create -d overlay more", "its limit of 1024 networks")
-
-
 def test_options_that_restrict_a_bridge_are_refused(lab):
     manager = lab["m1"]
     for option, value in (("host_binding_ipv4", "127.0.0.1"), ("enable_icc", "false")):
@@ -139,3 +122,20 @@ def test_encryption_is_the_default(lab):
         assert manager.get("/networks/chosen")["Encryption"] == encryption
         manager.es("network", "rm", "chosen")
     assert manager.get("/networks/ingress")["Encryption"] == "off"
+
+
+def test_limits(lab):
+    """Ports and networks beyond the limits are refused, and all others are reserved."""
+    board = lab["m1"]
+    create_idle = "service create -d --replicas 0 -p {0}:{0} busybox".format
+    expect_refusal(lab, "service create -d -p 80:80/sctp busybox", "must be one of tcp, udp")
+    expect_refusal(lab, "service create -d -p 4790:80/udp busybox", "the nodes of the cluster use it")
+    for ports in ("10000-11023", "12000-13023"):
+        docker(lab, create_idle(ports))
+    expect_refusal(lab, create_idle(80), "would publish 2049 ports, but its limit is 2048")
+    assert board.metric("edgeswarm_published_ports") == 2048, "expected the limit in the metric"
+    wait_for("the last port to be reserved", lambda: "already in use" in board.machine.run(
+        "python3", "-c", "import socket; socket.socket().bind(('', 13023))", check=False).stderr)
+    for number in range(int(board.metric("edgeswarm_networks")), 1024):
+        board.request("POST", "/networks/create", {"Name": f"network{number}"})
+    expect_refusal(lab, "network create -d overlay more", "its limit of 1024 networks")

@@ -29,7 +29,7 @@ def lab(lab):
             pytest.skip(f"there is no {tool} on this machine")
     before = os.umask(0o077)
     try:
-        boards = [lab.board("crun"), lab.board("runc", "--runtime", shutil.which("runc"))]
+        boards = [lab.board("on-crun"), lab.board("on-runc", "--runtime", shutil.which("runc"))]
     finally:
         os.umask(before)
     for board in boards:
@@ -48,7 +48,7 @@ def unlisted_differences(docker, ours):
 
 @pytest.mark.parametrize("runtime", ("crun", "runc"))
 def test_environment(lab, runtime):
-    seen = container_environment.record_environment(lab[runtime])
+    seen = container_environment.record_environment(lab[f"on-{runtime}"])
     assert unlisted_differences(DOCKER["environment"], seen) == {}
     assert [seen[f"limit {name}"].split()[0] for name in ("file size", "cpu time", "stack size", "core file size")] \
         == ["unlimited", "unlimited", "8388608", "0"]
@@ -58,7 +58,7 @@ def test_environment(lab, runtime):
 def test_layers(lab):
     def flat(layers):
         return {f"layer {name} {key}": value for name, layer in layers.items() for key, value in layer.items()}
-    seen = container_environment.record_layers(lab["crun"])
+    seen = container_environment.record_layers(lab["on-crun"])
     assert unlisted_differences(flat(DOCKER["layers"]), flat(seen)) == {}
     assert seen["sparse-gnu"] == seen["sparse-pax-1.0"]
     assert seen["devices"]["t/disk"].startswith("brw------- 0:6 8,12c")
@@ -70,7 +70,7 @@ def test_layers(lab):
 @pytest.mark.parametrize("runtime", ("crun", "runc"))
 def test_propagation(lab, runtime):
     """A mount of the task reaches the node if the source is shared. Otherwise, the task fails."""
-    board = lab[runtime]
+    board = lab[f"on-{runtime}"]
 
     def mount_inside(propagation):
         source = os.path.join(board.directory, propagation)
@@ -86,13 +86,13 @@ def test_files_in_etc_are_bounded(lab):
     script = "for f in hosts hostname resolv.conf; do head -c 9000000 /dev/zero >>/etc/$f; done 2>/dev/null; " \
              "cat /etc/hosts /etc/hostname /etc/resolv.conf | wc -c"
     for network in ((), ("--network", "host")):
-        assert 4_000_000 < int(output_of(lab["crun"].es, *network, *shell(script))[0]) <= 4 << 20
-    wait_for("no mount", lambda: not [path for path in lab["crun"].mounts() if path.endswith("/etc")])
+        assert 4_000_000 < int(output_of(lab["on-crun"].es, *network, *shell(script))[0]) <= 4 << 20
+    wait_for("no mount", lambda: not [path for path in lab["on-crun"].mounts() if path.endswith("/etc")])
 
 
 def test_abandoned_execs(lab):
     """More commands than the node has threads for them, detached or without their client, block nothing."""
-    board = lab["crun"]
+    board = lab["on-crun"]
     board.es("service", "create", "-d", "--name", "box", *SLEEPER)
     box = board.wait_running("box", 1)[0]["ID"]
     for _ in range(34):
@@ -111,7 +111,7 @@ def test_abandoned_execs(lab):
 @pytest.mark.parametrize("first, second", (("runc", "crun"), ("crun", "runc")))
 def test_change_of_runtime(lab, first, second):
     """Health checks and exec go on, also for a task whose recorded runtime cannot be found."""
-    board = lab[first]
+    board = lab[f"on-{first}"]
     board.es("service", "create", "-d", "--name", "probed", "--replicas", "2", "--health-cmd", "echo >>/probes",
              "--health-interval", "200ms", "--health-retries", "1", *SLEEPER)
     tasks = [task["ID"] for task in board.wait_running("probed", 2)]

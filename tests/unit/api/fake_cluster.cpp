@@ -43,6 +43,8 @@ NodeId FakeCluster::add_node(const std::string& hostname, NodeRole role) {
   node.description.resources.cpu_nano = 4'000'000'000;
   node.description.resources.memory_bytes = int64_t{1} << 30;
   node.description.engine_version = "0.1.0";
+  node.description.tunnel_key = hostname;
+  node.feature_level = kFeatureLevel;
   node.address = {"10.99.0." + std::to_string(tables_.rows<Node>().size() + 1), 2377};
   if (role == NodeRole::kManager) node.manager = ManagerInfo{tables_.rows<Node>().size() + 1};
   state::Draft draft(tables_);

@@ -68,6 +68,7 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
   out.is_shut_down = node.is_shut_down;
   out.encrypts = encrypts_by_default(node);
   out.has_lost_wireguard = node.has_lost_wireguard;
+  out.has_cluster_secrets = node.manager || node.description.has_cluster_secrets;
   out.is_reachable = view.is_reachable;
   out.message = view.message;
   out.data_path = view.data_path_message;
