@@ -89,7 +89,8 @@ Result<FileList> parse_file_list(std::string_view text) {
     std::array<std::string_view, 5> words;
     for (std::string_view& word : words) std::tie(word, rest) = cut_at(rest, ' ');
     const auto kind = static_cast<TarEntry::Kind>(leading_number<uint8_t>(words[0]));
-    if (kind > TarEntry::Kind::kSymlink || rest.size() < 2 ||
+    const auto size_bytes = leading_number<uint64_t>(words[2]);
+    if (kind > TarEntry::Kind::kSymlink || size_bytes > INT64_MAX || rest.size() < 2 ||
         "/" + RootedDir::clean(rest).value_or("") != rest)
       return invalid("the list of files is damaged");
     if (files.size() == kMaxListedFiles) return too_many_files();
@@ -97,7 +98,7 @@ Result<FileList> parse_file_list(std::string_view text) {
     const auto [serial, is_left_out] = cut_at(more, ',');
     files[std::string(rest)] = {kind,
                                 leading_number<uint32_t>(words[1]),
-                                leading_number<uint64_t>(words[2]),
+                                size_bytes,
                                 std::string(words[4]),
                                 leading_number<int64_t>(words[3]),
                                 is_data == "1",
