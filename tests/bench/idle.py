@@ -114,7 +114,6 @@ def main():
     # count only a part of them.
     with Lab(own_binaries=True) as lab, contextlib.closing(Webhooks(lab)) as hooks:
         lab.form(MANAGERS, (), hooks.daemon_flags, with_image=False)
-        row("size of the binary", os.path.getsize(lab.binary) / 1e6, "MB", 10.5, digits=2)
         three_managers(lab, seconds)
         with_alerts(lab, hooks, seconds)
         workers(lab)

@@ -16,7 +16,7 @@
 #              other nodes after a power cut
 #   grow       cost of one update in a cluster with 1 to 10,000 tasks, and the memory used
 #   idle       memory, processor time, traffic and disk writes of idle daemons, compared with dockerd,
-#              etcd and serf; size of the binary; time from start until the API responds
+#              etcd and serf; time from start until the API responds
 #   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
 #              Swarm; time until a small image runs on COUNT nodes
 #   memory     requests to a task within its reservation beside each kind of offender, for COUNT seconds
