@@ -113,7 +113,8 @@ Status Jobs::submit(Runnable runnable) {
 
 void Jobs::run_thread(std::function<void()> run) {
   for (;;) {
-    run();
+    // The work is freed before the pool counts as idle, because a leak check may follow at once.
+    std::exchange(run, nullptr)();
     const std::lock_guard lock(mutex_);
     if (queue_.empty()) {
       --threads_;
