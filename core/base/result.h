@@ -219,7 +219,9 @@ Error corrupt(const char* message);
 // ES_TRY(auto value, call()): declares `value` with the result's value, or returns the error.
 #define ES_TRY(declaration, expression) \
   ES_TRY_INNER(ES_CONCAT(es_try_, __LINE__), declaration, expression)
+// NOLINTBEGIN(bugprone-macro-parentheses): a declaration cannot stand in parentheses.
 #define ES_TRY_INNER(name, declaration, expression) \
   auto name = (expression);                         \
   if (!name.ok()) return name.unchecked_error();    \
   declaration = name.unchecked_value()
+// NOLINTEND(bugprone-macro-parentheses)
