@@ -60,8 +60,16 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   if (assignments.devices) devices_.set_requested(assignments.devices->names);
   update_network(network_.apply(assignments));
   files_.apply(assignments, effects_);
-  if (assignments.complete) return collect_set(wall, assignments);
-  for (const Task& task : assignments.put) admission_.accept(wall, task);
+  if (assignments.complete && !collect_set(wall, assignments)) return false;
+  if (!assignments.complete) {
+    for (const Task& task : assignments.put) admission_.accept(wall, task);
+  }
+  std::set<FileId> of_held_tasks;
+  for (const auto& [id, local] : tasks()) {
+    if (!local.task.is_held || !wants_to_run(local.task)) continue;
+    for (const FileUse& use : files_of(local.task.spec->container)) of_held_tasks.insert(use.id);
+  }
+  files_.prune(of_held_tasks, effects_);
   return true;
 }
 
@@ -140,7 +148,12 @@ Instant Agent::tick(Instant now, WallTime wall) {
     const Instant start_at = next_local_start(now, local);
     has_work_offline = has_work_offline || !local.task.addresses.empty() ||
                        local.container != ContainerPhase::kRunning;
+    if (local.task.is_held && start_at != kNever) restart_held(now, wall, local, start_at);
     if (receiver_.awaits_complete_set() || is_shutting_down()) continue;
+    if (now < local.held_until) {
+      next = earlier(next, local.held_until);
+      continue;
+    }
     if (controller_.is_offline() && now < start_at) next = earlier(next, start_at);
     if (controller_.is_offline()) supervise_offline(now, wall, local, now >= start_at);
     // The task may have waited for a volume, for a device, or for the end of a shutdown.
@@ -159,6 +172,17 @@ Instant Agent::tick(Instant now, WallTime wall) {
   if (receiver_.awaits_complete_set()) return next;
   return std::min({next, saved_network_at_,
                    has_work_offline && !controller_.is_offline() ? offline_at_ : kNever});
+}
+
+// The leader would replace a held task with one of the backup, so it must not learn of the end. The task
+// counts as interrupted during its restart delay.
+void Agent::restart_held(Instant now, WallTime wall, LocalTask& local, Instant start_at) {
+  if (!is_terminal(local.status.state)) return;
+  controller_.prepare_restart(local, "restarting a held task",
+                              local.status.err.empty() ? "it completed" : local.status.err);
+  count_local_restart(now, wall, local);
+  local.held_until = start_at;
+  controller_.save(local);
 }
 
 void Agent::supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due) {

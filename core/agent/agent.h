@@ -140,6 +140,12 @@ class Agent {
   // A restart of the daemon forgets the request.
   void request_restart(TaskId task) { controller_.request_restart(task); }
 
+  // Sends the stop signal to the task's container, if it has one. However that ends, the task is started
+  // again.
+  void stop_for_restart(TaskId task, const std::string& reason) {
+    controller_.stop_for_restart(task, reason);
+  }
+
   // Kills the task's container, if it has one. The task fails with `reason`.
   void evict(TaskId task, const std::string& reason, bool is_for_memory = false) {
     controller_.evict(task, reason, is_for_memory);
@@ -168,6 +174,7 @@ class Agent {
  private:
   void reset_session(uint64_t session);
   bool collect_set(WallTime wall, const wire::Assignments& part);
+  void restart_held(Instant now, WallTime wall, LocalTask& local, Instant start_at);
   void supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due);
   Instant advance_shutdown(Instant now);
   LocalEndpoints::Traffic traffic_of(TaskId id, LocalEndpoints::Traffic according_to_leader) const;

@@ -210,6 +210,7 @@ Result<ports::ContainerConfig> make_container_config(
   ES_CHECK(replace_placeholders(spec, values));
   ports::ContainerConfig config;
   config.task = task.id;
+  config.copy_user = copy_user_of(task);
   config.rootfs = std::move(rootfs);
   config.args = command_line(spec, image);
   if (config.args.empty())

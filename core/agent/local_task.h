@@ -105,6 +105,8 @@ struct LocalTask {
   Instant stable_at = kNever;
   std::vector<Instant> restarted_at;  // only for a policy with a window
 
+  Instant held_until = {};  // A held task gets its next container at this time.
+
   // See limit_dependency_wait().
   Instant dependency_deadline = kNever;
   bool ignores_dependencies = false;

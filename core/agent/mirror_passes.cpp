@@ -165,7 +165,8 @@ bool MirrorPasses::may_start(const ports::MirrorPass& pass,
     };
     if (volume == volumes.end() || volume->is_absent || volume->created_at != one.created_at ||
         (!volume->handed_over.empty() && volume->handed_over != pass.move) ||
-        is_unchecked(one.mirror) || std::ranges::any_of(running_, is_in))
+        is_unchecked(one.mirror) || held_.contains(one.volume) ||
+        std::ranges::any_of(running_, is_in))
       return false;
     is_handed_over = is_handed_over && !volume->handed_over.empty();
   }
@@ -310,9 +311,12 @@ std::vector<VolumeMirrorId> MirrorPasses::failing() const {
 std::vector<wire::MirrorReadings> MirrorPasses::failures() const {
   std::vector<wire::MirrorReadings> all;
   for (const auto& [id, mirror] : mirrors_) {
-    const std::string error = mirror.error.empty() && lacks_last_pass(id)
-                                  ? "no pass has ended since the tasks stopped"
-                                  : mirror.error;
+    std::string error = mirror.error;
+    if (any_volume_of(mirror.pass(),
+                      [this](const std::string& name) { return held_.contains(name); }))
+      error = "it is kept as it is, until the volume's tasks have run for 30 s since the power cut";
+    else if (error.empty() && lacks_last_pass(id))
+      error = "no pass has ended since the tasks stopped";
     if (error.empty()) continue;
     for (const ports::MirrorPass& one : members_of(mirror.pass()))
       all.push_back({one.mirror, one.volume, {}, error});

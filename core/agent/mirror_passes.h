@@ -47,6 +47,8 @@ class MirrorPasses {
   // These mirrors get no pass, because they may be newer than their volumes.
   void set_unchecked(std::set<VolumeMirrorId> mirrors) { unchecked_ = std::move(mirrors); }
   bool is_unchecked(VolumeMirrorId mirror) const { return unchecked_.contains(mirror); }
+  // These volumes get no pass, because a power cut may have torn them (node::MirrorHold).
+  void set_held(std::set<std::string> volumes) { held_ = std::move(volumes); }
   // Returns true if the last pass to the mirror has failed with Reason::kMirrorIsSound.
   bool is_age_excused(VolumeMirrorId mirror) const { return excused_.contains(mirror); }
 
@@ -110,6 +112,7 @@ class MirrorPasses {
 
   std::map<VolumeMirrorId, Mirror> mirrors_;  // only the first of each group or move
   std::set<VolumeMirrorId> unchecked_;
+  std::set<std::string> held_;
   std::set<VolumeMirrorId> excused_;
   std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned
   std::optional<Shutdown> shutdown_;

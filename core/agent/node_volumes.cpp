@@ -18,9 +18,13 @@ void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
     one.fault = known->fault;
     one.is_absent = true;
   }
-  if (volumes_ == volumes) return;
+  // A pass changes the stamp, which concerns the leader only after a restore.
+  const auto is_same = [](VolumeSummary known, const VolumeSummary& listed) {
+    known.stamp = listed.stamp;
+    return known == listed;
+  };
+  if (!volumes_ || !std::ranges::equal(*volumes_, volumes, is_same)) mark_unreported();
   volumes_ = std::move(volumes);
-  mark_unreported();
 }
 
 std::set<std::string> NodeVolumes::find_damaged(Instant now, Instant& next) {
@@ -121,18 +125,26 @@ std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
 
 std::optional<wire::VolumeInventory> NodeVolumes::take_inventory(Instant now) {
   if (std::exchange(is_reported_, true) || !volumes_) return std::nullopt;
-  return wire::VolumeInventory{*volumes_,
-                               mirrors_at(now),
-                               passes_.move_reports(),
-                               mirrors_.has_value(),
-                               paths_.found(),
-                               passes_.failing(),
-                               findings_,
-                               lease_reports_};
+  wire::VolumeInventory inventory{*volumes_,
+                                  mirrors_at(now),
+                                  passes_.move_reports(),
+                                  mirrors_.has_value(),
+                                  paths_.found(),
+                                  passes_.failing(),
+                                  findings_,
+                                  lease_reports_,
+                                  holds_};
+  for (VolumeSummary& volume : inventory.volumes) volume.record = {volume.record.lineage};
+  for (MirrorSummary& mirror : inventory.mirrors) mirror.record = {};
+  return inventory;
 }
 
 void NodeVolumes::set_lease_reports(std::vector<LeaseReport> reports) {
   if (std::exchange(lease_reports_, std::move(reports)) != lease_reports_) mark_unreported();
+}
+
+void NodeVolumes::set_holds(std::vector<wire::HoldReport> holds) {
+  if (std::exchange(holds_, std::move(holds)) != holds_) mark_unreported();
 }
 
 void NodeVolumes::set_findings(const wire::FindingsReport& report) {
@@ -303,6 +315,13 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
     const VolumeSummary* const volume = find_volume(name);
     if (volume != nullptr && !is_open(name) && (!volume->is_bindable || volume->set_aside))
       requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
+  }
+  for (const auto& [name, created_at, record] : assignments_->records) {
+    const VolumeSummary* const volume = find_volume(name);
+    if (volume != nullptr && !volume->is_absent && volume->created_at == created_at &&
+        completed_by(volume->record, record) != volume->record)
+      requests[name + "/record"] = MirrorRequest{Change{
+          .kind = Change::Kind::kRecord, .name = name, .created_at = created_at, .record = record}};
   }
   for (const VolumeSummary& volume : *volumes_) {
     if (!volume.handed_over.empty() && !is_abandoned(volume.name) &&

@@ -58,6 +58,8 @@ class NodeVolumes {
   // See node::LeaseGranter: these are not promoted yet.
   void set_leased(std::set<VolumeMirrorId> mirrors) { leased_ = std::move(mirrors); }
   void set_lease_reports(std::vector<LeaseReport> reports);
+  // See node::MirrorHold.
+  void set_holds(std::vector<wire::HoldReport> holds);
   void set_findings(const wire::FindingsReport& report);
   bool is_listed() const { return volumes_.has_value(); }
   const VolumeSummary* find_volume(const std::string& name) const;
@@ -113,6 +115,7 @@ class NodeVolumes {
   std::set<std::string> without_lease_;
   std::set<VolumeMirrorId> leased_;
   std::vector<LeaseReport> lease_reports_;
+  std::vector<wire::HoldReport> holds_;
   std::vector<wire::FindingsReport> findings_;  // of the mirrors that are assigned
 };
 

@@ -35,8 +35,10 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
   local.status.container.pid = 0;
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
   if (is_restart && wants_to_run(local.task)) {
-    update_status(wall, local, TaskState::kShutdown, "a client requested a restart", {},
-                  TaskReason::kRestartRequested);
+    update_status(
+        wall, local, TaskState::kShutdown,
+        local.eviction_reason.empty() ? "a client requested a restart" : local.eviction_reason, {},
+        TaskReason::kRestartRequested);
   } else if (is_stopped_as_unhealthy(local.task, local.status)) {  // even after a rollback
     const std::string& message = local.status.message;  // it ends with the output of the check
     update_status(

@@ -42,25 +42,26 @@ Result<std::string> expand_file(const FileSpec& file, const PlaceholderValues& v
 }  // namespace
 
 void SecretStore::restore(std::vector<StoredFile> records) {
-  for (StoredFile& file : records) files_.emplace(file.id, std::move(file.spec));
+  for (StoredFile& file : records) {
+    assigned_.insert(file.id);
+    files_.emplace(file.id, std::move(file.spec));
+  }
 }
 
 void SecretStore::apply(const wire::Assignments& assignments, std::vector<Effect>& effects) {
-  for (const FileId id : assignments.removed_files) {
-    if (files_.erase(id) > 0) effects.emplace_back(SaveFile{id, std::nullopt});
-  }
+  for (const FileId id : assignments.removed_files) assigned_.erase(id);
   for (const StoredFile& file : assignments.files) {
+    assigned_.insert(file.id);
     if (assignments.complete) partial_set_ids_.insert(file.id);
     if (files_.try_emplace(file.id, file.spec).second)
       effects.emplace_back(SaveFile{file.id, wire::encode(file)});
   }
-  if (assignments.complete && !assignments.more)
-    retain(std::exchange(partial_set_ids_, {}), effects);
+  if (assignments.complete && !assignments.more) assigned_ = std::exchange(partial_set_ids_, {});
 }
 
-void SecretStore::retain(const std::set<FileId>& kept, std::vector<Effect>& effects) {
+void SecretStore::prune(const std::set<FileId>& of_held_tasks, std::vector<Effect>& effects) {
   std::erase_if(files_, [&](const auto& file) {
-    if (kept.contains(file.first)) return false;
+    if (assigned_.contains(file.first) || of_held_tasks.contains(file.first)) return false;
     effects.emplace_back(SaveFile{file.first, std::nullopt});
     return true;
   });

@@ -76,6 +76,7 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     local.task.waits_for = task.waits_for;
     local.task.has_spec_run = task.has_spec_run;
     const bool was_followed = std::exchange(local.task.is_followed, task.is_followed);
+    const bool was_held = std::exchange(local.task.is_held, task.is_held);
     if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
@@ -87,15 +88,18 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     if (task.status.state == TaskState::kAssigned && !local.is_restored) local.mark_unreported();
     if (task.may_resume()) local.mark_unreported();
     // If there are no managers after a boot, the saved desired state decides.
-    if (local.task.desired_state != before || was_followed != task.is_followed)
+    if (local.task.desired_state != before || was_followed != task.is_followed ||
+        was_held != task.is_held)
       controller_.save(local);
     return;
   }
-  const std::optional<std::string> rejection = wants_to_run(task) || task.may_resume()
-                                                   ? tasks_.admission_error(task, node_.resources)
-                                                   : std::nullopt;
+  std::optional<std::string> rejection;
+  if (wants_to_run(task) || task.may_resume())
+    rejection = task.is_held ? "this node has lost the specification of the held task"
+                             : tasks_.admission_error(task, node_.resources);
   LocalTask& local = tasks_.assigned[task.id];
   local.task = task;
+  local.task.is_held = false;  // This node has no specification of its own for it.
   controller_.specs().share(local.task);
   if (task.may_resume()) local.task.desired_state = TaskState::kReady;
   note_needs(local);

@@ -314,6 +314,18 @@ void TaskController::request_restart(TaskId id) {
   if (is_owner && local.container != ContainerPhase::kStopping) stop_container(local);
 }
 
+void TaskController::stop_for_restart(TaskId id, const std::string& reason) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end() || !owns_process(known->second.container) ||
+      known->second.container == ContainerPhase::kStopping)
+    return;
+  LocalTask& local = known->second;
+  local.is_restart_requested = true;
+  local.eviction_reason = reason;
+  log_decision("stopping a task", local.task, reason);
+  stop_container(local);
+}
+
 void TaskController::evict(TaskId id, const std::string& reason, bool is_for_memory) {
   const auto known = tasks_.assigned.find(id);
   if (known == tasks_.assigned.end() || !owns_process(known->second.container)) return;

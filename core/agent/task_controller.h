@@ -59,7 +59,8 @@ class TaskController {
   // Takes the next step towards the desired state of the task.
   void reconcile(WallTime wall, LocalTask& local);
 
-  // The Agent describes these six events.
+  // The Agent describes these seven events.
+  void stop_for_restart(TaskId id, const std::string& reason);
   void evict(TaskId id, const std::string& reason, bool is_for_memory);
   void preparing(Instant now, TaskId id, const std::string& message);
   void prepared(WallTime wall, TaskId id, Result<Prepared> outcome);

@@ -62,7 +62,9 @@ bool send_files(const state::Tables& tables, const std::vector<state::Ref<Task>>
                 Session& session, SessionFlush& flush) {
   std::set<FileId> needed;
   for (const auto& task : tasks) {
-    if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
+    if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state) ||
+        task->is_held)
+      continue;
     for (const FileUse& use : files_of(task->spec->container)) needed.insert(use.id);
   }
   for (const FileId id : std::set(session.known_files)) {
@@ -207,6 +209,7 @@ void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
     if (one->state == CopyState::kAbandoned || !one->mirrors.empty() ||
         !one->promoted_from.empty() || one->is_discarded() || !one->replacement.empty())
       dirty_.insert(one->node_id);
+    if (sends_record(*one) || one->is_host_path()) dirty_.insert(one->node_id);
     // After a restore, a new epoch frees an owner whose mirror the tables do not have.
     if (one->failover.epoch != 0) dirty_.insert(one->node_id);
     for (const VolumeMirror& mirror : one->mirrors) dirty_.insert(mirror.node_id);
@@ -465,7 +468,7 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const auto& task : changed) {
     // Send even ended tasks that the agent does not know in this session. Without them, the
     // complete set would make the agent delete their remains (logs) before the history does.
-    if (!flush.put(is_terminal(task->status.state)
+    if (!flush.put(is_terminal(task->status.state) || task->is_held
                        ? without_large_fields(*task)
                        : dependencies_.annotated(tables, with_service_labels(tables, *task))))
       return;

@@ -20,6 +20,11 @@ wire::LeaseAssignment lease_of(const VolumeCopy& copy) {
 
 }  // namespace
 
+bool sends_record(const VolumeCopy& copy) {
+  return (copy.state == CopyState::kBound || copy.state == CopyState::kUnbound) && copy.exists() &&
+         !copy.is_host_path() && !copy.is_old_copy() && (copy.lineage.data == 0 || copy.mirror);
+}
+
 wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node) {
   wire::VolumeAssignments all;
   for (const auto& copy : tables.copies_mirrored_on(node)) {
@@ -33,7 +38,8 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
     }
   }
   for (const auto& copy : tables.copies_on(node)) {
-    if (copy->is_host_path() && copy->exists()) all.bound_paths.push_back(copy->name);
+    if (copy->is_host_path() && copy->exists() && !copy->is_old_copy())
+      all.bound_paths.push_back(copy->name);
     if (copy->state == CopyState::kAbandoned) {
       const bool has_moved =
           std::ranges::count(all.incoming, demoted_id(*copy), &wire::IncomingMirror::id) > 0;
@@ -48,6 +54,8 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
           {copy->promoted_from, {}, copy->name, false, copy->created_at, copy->leased_epoch});
       continue;
     }
+    if (sends_record(*copy))
+      all.records.push_back({copy->name, copy->created_at, record_of(*copy)});
     if (!copy->replacement.empty()) all.replacements[copy->name] = copy->replacement;
     if (copy->is_discarded()) all.discarded[copy->name] = to_string(copy->discard_reason);
     if (copy->failover.epoch != 0) all.leases.push_back(lease_of(*copy));

@@ -8,4 +8,7 @@ namespace es::dispatcher {
 
 wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node);
 
+// Returns true if the leader knows something that belongs into the record of the copy.
+bool sends_record(const VolumeCopy& copy);
+
 }  // namespace es::dispatcher

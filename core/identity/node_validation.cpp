@@ -207,6 +207,26 @@ void sanitize_devices(DeviceInventory& inventory) {
   if (inventory.devices.size() > kMaxNodeDevices) inventory.devices.resize(kMaxNodeDevices);
 }
 
+namespace {
+
+void sanitize_mirror_settings(std::optional<MirrorSettings>& mirror) {
+  if (mirror && (mirror->max_age.ns < 0 || mirror->max_age > hours(24 * 30) ||
+                 mirror->freeze_timeout.ns < 0 || mirror->freeze_timeout > minutes(1) ||
+                 mirror->failover_delay.ns < 0 || mirror->failover_delay > hours(24)))
+    mirror.reset();
+}
+
+void sanitize_record(CopyRecord& record) {
+  std::vector<uint64_t>& generations = record.lineage.generations;
+  generations.resize(std::min(generations.size(), kMaxGenerations));
+  record.users.resize(std::min(record.users.size(), kMaxCopyUsers));
+  sanitize_mirror_settings(record.mirror);
+  if (const auto& mirror = record.mirror)
+    record.mirror = MirrorSettings{mirror->max_age, mirror->freeze_timeout, mirror->failover_delay};
+}
+
+}  // namespace
+
 void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
   std::erase_if(volumes,
                 [](const VolumeSummary& one) { return !check_volume_name(one.name).ok(); });
@@ -215,14 +235,15 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
   volumes.erase(duplicates.begin(), duplicates.end());
   if (volumes.size() > kMaxVolumesPerNode) volumes.resize(kMaxVolumesPerNode);
   for (VolumeSummary& one : volumes) {
-    if (one.mirror &&
-        (one.mirror->max_age.ns < 0 || one.mirror->max_age > hours(24 * 30) ||
-         one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1) ||
-         one.mirror->failover_delay.ns < 0 || one.mirror->failover_delay > hours(24)))
-      one.mirror.reset();
+    sanitize_mirror_settings(one.mirror);
+    sanitize_record(one.record);
     if (one.set_aside && (one.set_aside->reason > SetAsideReason::kReplaced ||
                           !check_volume_name(one.set_aside->original_name).ok()))
       one.set_aside.reset();
+    if (one.set_aside && one.set_aside->verdict &&
+        (one.set_aside->verdict->kinship > Kinship::kUnrelated ||
+         one.set_aside->verdict->rule > LineageRule::kNoStamps))
+      one.set_aside->verdict.emplace();
     if (!one.set_aside || !one.set_aside->damage) continue;
     std::string& description = one.set_aside->damage->description;
     sanitize_text(description);
@@ -240,6 +261,7 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
   for (MirrorSummary& mirror : inventory.mirrors) {
     if (mirror.age && (mirror.age->ns < 0 || *mirror.age > hours(24 * 36'500))) mirror.age.reset();
     if (mirror.digest.size() > kMirrorDigestBytes) mirror.digest.clear();
+    sanitize_record(mirror.record);
     if (!mirror.damage) continue;
     std::string& description = mirror.damage->what.description;
     sanitize_text(description);
@@ -250,6 +272,7 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
     for (std::string* text : {&findings.full_read_reason, &findings.difference})
       *text = one_line(shortened(*text, kMaxPassErrorBytes));
   }
+  if (inventory.holds.size() > kMaxVolumesPerNode) inventory.holds.clear();
   if (inventory.leases.size() > 2 * kMaxVolumesPerNode) inventory.leases.clear();
   std::erase_if(inventory.leases, [](const LeaseReport& one) {
     return one.epoch > INT64_MAX || one.lost_span.ns < 0 || one.lost_span > hours(24 * 365);

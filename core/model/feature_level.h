@@ -21,6 +21,8 @@ namespace es {
 
 // The level of this version.
 constexpr uint32_t kFeatureLevel = 13;
+// From this level on, the tables have the lineage of each copy of a volume.
+constexpr uint32_t kLineageLevel = 13;
 // The level of the first released commit, 0b7c5728. Fields and labels that this level knows are not
 // marked with any level.
 constexpr uint32_t kMinFeatureLevel = 11;

@@ -89,6 +89,7 @@ inline constexpr Kind kKinds[] = {
     {"crash-loop", kTasks, "a task has failed twice in a row, and not run for 3 minutes since"},
     {"task-failed", kTasks, "a task or a run of a job has failed, and is not restarted"},
     {"task-pending", kTasks, "no node fits a task"},
+    {"task-held", kTables, "after a restore, a task runs a newer version than the backup has"},
     {"task-stranded", kTasks, "a task waits for its node, which is down"},
     {"task-unhealthy", kTasks, "a task runs, but fails its health check"},
     {"tasks-missing", kTasks, "fewer tasks run than should, for another reason"},

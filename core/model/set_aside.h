@@ -9,6 +9,7 @@
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
+#include "core/model/lineage.h"
 
 namespace es {
 
@@ -42,10 +43,13 @@ struct SetAside {
   // With kFormerOwner, this copy is the damaged one. With kFormerMirror, this copy is sound, and the
   // volume is damaged. All copies of a group have the same value. Only a user deletes such a copy.
   std::optional<VolumeDamage> damage = {};
+  // After a restore, another copy has won, and this says what this copy is to that one. Only a user
+  // deletes such a copy, because it may have a day of writes.
+  std::optional<LineageVerdict> verdict = {};
 
-  static constexpr auto kFields = field_list(field(1, "Reason", &SetAside::reason),
-                                             field(2, "OriginalName", &SetAside::original_name),
-                                             field(3, "Damage", &SetAside::damage));
+  static constexpr auto kFields = field_list(
+      field(1, "Reason", &SetAside::reason), field(2, "OriginalName", &SetAside::original_name),
+      field(3, "Damage", &SetAside::damage), field(4, "Verdict", &SetAside::verdict, since(13)));
   bool operator==(const SetAside&) const = default;
 };
 

@@ -240,6 +240,9 @@ struct Task {
   Shared<std::string> created_paths = {};
   // Only in assignments: the floating address follows its service.
   bool is_followed = false;
+  // A restore has found the task with another specification than the backup has. Its board runs and
+  // restarts it from its own record. The `spec` in the tables is the service's, and no board gets it.
+  bool is_held = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -260,7 +263,8 @@ struct Task {
       field(25, "SpecHasRun", &Task::has_spec_run), field(26, "WaitsFor", &Task::waits_for),
       field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths),
       field(29, "ChecksData", &Task::checks_data, since(12)),
-      field(30, "Followed", &Task::is_followed, since(12)));
+      field(30, "Followed", &Task::is_followed, since(12)),
+      field(31, "Held", &Task::is_held, since(13)));
   bool operator==(const Task&) const = default;
 };
 

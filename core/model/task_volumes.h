@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/model/placeholders.h"
+#include "core/model/service.h"
 #include "core/model/task.h"
 #include "core/model/volume.h"
 
@@ -27,5 +28,17 @@ bool may_be_stateful(const TaskSpec& spec);
 
 // What the task's node has reported; before that, may_be_stateful().
 bool is_stateful(const Task& task);
+
+// Returns how the record of a copy names the task. See CopyUser.
+inline CopyUser copy_user_of(const Task& task) {
+  if (is_one_off(*task.spec)) return {};
+  return {{task.service_name, task.job_iteration ? 0 : task.slot},
+          image_hash(task.spec->container.image)};
+}
+
+// Returns a text that changes with the image, and with `service update --force`.
+inline std::string version_mark(const TaskSpec& spec) {
+  return std::to_string(image_hash(spec.container.image)) + "/" + std::to_string(spec.force_update);
+}
 
 }  // namespace es

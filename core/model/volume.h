@@ -8,6 +8,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/model/copy_record.h"
 #include "core/model/meta.h"
 #include "core/model/set_aside.h"
 
@@ -33,11 +34,12 @@ struct Volume {
   Labels options;  // "type", "device" and "o", as for mount(8); empty: a directory on the data disk
   WallTime created_at = {};
   std::optional<SetAside> set_aside = {};  // `volume prune` keeps such a copy
+  CopyRecord record = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &Volume::name), field(2, "Labels", &Volume::labels),
                  field(3, "Options", &Volume::options), field(4, "CreatedAt", &Volume::created_at),
-                 field(5, "SetAside", &Volume::set_aside));
+                 field(5, "SetAside", &Volume::set_aside), field(6, "Record", &Volume::record));
   bool operator==(const Volume&) const = default;
 
   std::string option(const std::string& key) const;       // empty if it is not set

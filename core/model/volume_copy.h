@@ -36,6 +36,9 @@ struct VolumeSummary {
   // that of the first volume of its group.
   uint64_t stamp = 0;
   std::optional<SetAside> set_aside = {};
+  CopyRecord record = {};  // Only the report after a restore has more of it than the lineage.
+
+  Lineage lineage() const { return with_stamp(record.lineage, stamp); }
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeSummary::name), field(2, "CreatedAt", &VolumeSummary::created_at),
@@ -44,7 +47,8 @@ struct VolumeSummary {
       field(5, "Mirror", &VolumeSummary::mirror),
       field(6, "HasOptions", &VolumeSummary::has_options),
       field(7, "Absent", &VolumeSummary::is_absent), field(8, "Fault", &VolumeSummary::fault),
-      field(9, "Stamp", &VolumeSummary::stamp), field(20, "SetAside", &VolumeSummary::set_aside));
+      field(9, "Stamp", &VolumeSummary::stamp), field(20, "SetAside", &VolumeSummary::set_aside),
+      field(21, "Record", &VolumeSummary::record));
   bool operator==(const VolumeSummary&) const = default;
 };
 
@@ -56,7 +60,8 @@ inline VolumeSummary summary_of(const Volume& volume, VolumeMoveId handed_over =
           .handed_over = handed_over,
           .mirror = volume.set_aside ? std::nullopt : mirror_settings_of(volume.labels),
           .has_options = !volume.options.empty(),
-          .set_aside = volume.set_aside};
+          .set_aside = volume.set_aside,
+          .record = volume.record};
 }
 
 enum class CopyState : uint8_t {
@@ -78,8 +83,7 @@ enum class CopyPresence : uint8_t {
   // The node expects it back: without a fault, its disk may be unplugged. With a fault, the volume
   // is there, but counts as lost.
   kAbsent = 2,
-  // A restored backup says that it is bound, but the node knows nothing of it
-  // (core/orchestrator/volume_disputes.h).
+  // A restored backup says that it is bound, but the node knows nothing of it.
   kMissing = 3,
 };
 constexpr auto enum_names(CopyPresence) {
@@ -106,18 +110,8 @@ constexpr auto enum_names(DiscardReason) {
                "it has only the files of its project, and would keep a mirror away"}};
 }
 
-// A slot whose tasks use a copy. It has the service's name, so that it outlasts `stack rm`.
-struct VolumeClaim {
-  std::string service;
-  uint64_t slot = 0;
-
-  static constexpr auto kFields =
-      field_list(field(1, "Service", &VolumeClaim::service), field(2, "Slot", &VolumeClaim::slot));
-  bool operator==(const VolumeClaim&) const = default;
-};
-
 // An abandoned copy becomes a mirror of its successor if it has what the promoted mirror had
-// (core/orchestrator/volume_demotions.h).
+// (core/volumes/demotions.h).
 struct PendingDemotion {
   WallTime successor;        // the `created_at` of the copy that has taken its place
   std::string digest;        // as in MirrorSummary
@@ -138,10 +132,15 @@ struct VolumeCopy {
   CopyState state = CopyState::kUnbound;
   std::vector<VolumeClaim> claims;  // oldest first, at most kMaxTasksPerNode
   CopyPresence presence = CopyPresence::kExpected;
-  WallTime created_at;  // as in VolumeSummary
-  // Only after a restore from a backup (core/orchestrator/volume_disputes.h).
-  bool is_disputed = false;      // the backup has another owner for its claims
-  WallTime replaced_created_at;  // it has the backup's data of the copy with this `created_at`
+  WallTime created_at;   // as in VolumeSummary
+  Lineage lineage = {};  // as its node has reported it; see lineage_of()
+  // No task has opened the copy since a restore, so a descendant may still take its place.
+  bool is_provisional = false;
+  // These services wait, because another image than the backup's has opened the copy since. The value
+  // is the version_mark() that they must not start with.
+  Labels barred_versions = {};
+  WallTime unused_time =
+      {};  // Nothing reads this, but the state of the released commits may have it.
 
   // Not set until a label or a client has given them. The last change counts.
   std::optional<MirrorSettings> mirror = {};
@@ -205,11 +204,6 @@ struct VolumeCopy {
     return nullptr;
   }
   bool has_claim(const VolumeClaim& claim) const { return std::ranges::count(claims, claim) > 0; }
-  // Returns true if a task of this copy could also be given `other`, a copy of the same name.
-  bool competes_with(const VolumeCopy& other) const {
-    return claims.empty() ||
-           std::ranges::any_of(claims, [&](const auto& claim) { return other.has_claim(claim); });
-  }
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &VolumeCopy::id), field(2, "Meta", &VolumeCopy::meta),
@@ -222,8 +216,8 @@ struct VolumeCopy {
       field(15, "HasOptions", &VolumeCopy::has_options),
       field(8, "Presence", &VolumeCopy::presence), field(17, "SetAside", &VolumeCopy::set_aside),
       field(18, "SoundCopies", &VolumeCopy::sound_copies),
-      field(21, "Disputed", &VolumeCopy::is_disputed),
-      field(22, "Replaced", &VolumeCopy::replaced_created_at),
+      field(21, "Disputed", &VolumeCopy::is_provisional),
+      field(22, "Replaced", &VolumeCopy::unused_time),
       field(24, "MoveFailedOn", &VolumeCopy::move_failed_on),
       field(25, "Failover", &VolumeCopy::failover),
       field(26, "LeasedEpoch", &VolumeCopy::leased_epoch),
@@ -234,9 +228,47 @@ struct VolumeCopy {
       field(19, "DiscardReason", &VolumeCopy::discard_reason),
       field(34, "Demotion", &VolumeCopy::demotion),
       field(35, "PromotionNumber", &VolumeCopy::promotion_number),
-      field(36, "Ancestor", &VolumeCopy::ancestor));
+      field(36, "Ancestor", &VolumeCopy::ancestor),
+      field(37, "Lineage", &VolumeCopy::lineage, since(13)),
+      field(38, "BarredVersions", &VolumeCopy::barred_versions, since(13)));
   bool operator==(const VolumeCopy&) const = default;
 };
+
+// Returns the lineage that the copy's node has reported. For a copy that an earlier version has made, it
+// derives one from the row alone, so that an old backup and an upgraded board agree.
+inline Lineage lineage_of(const VolumeCopy& copy) {
+  if (copy.lineage.data != 0) return copy.lineage;
+  Lineage derived{0, {record_number(copy.id.bits.low)}, true};
+  if (!copy.ancestor.empty()) derived.generations.push_back(record_number(copy.ancestor.bits.low));
+  derived.data = derived.generations.back();
+  return derived;
+}
+
+// Returns what the tables know of the copy's record.
+inline CopyRecord record_of(const VolumeCopy& copy) {
+  CopyRecord record{lineage_of(copy)};
+  for (const VolumeClaim& claim : copy.claims) {
+    if (record.users.size() < kMaxCopyUsers) record.users.push_back({claim});
+  }
+  if (const auto& mirror = copy.mirror)
+    record.mirror = {mirror->max_age, mirror->freeze_timeout, mirror->failover_delay};
+  return record;
+}
+
+// Returns true if two copies of one name cannot both be in use, because they hold the same data or
+// serve the same slot. Each replica has data of its own, so the copies of two slots are no rivals.
+inline bool are_rivals(const VolumeCopy& first, const VolumeCopy& second) {
+  return first.id != second.id && (lineage_of(first).data == lineage_of(second).data ||
+                                   std::ranges::any_of(first.claims, [&](const auto& one) {
+                                     return second.has_claim(one);
+                                   }));
+}
+
+// Returns true if the user must choose between two copies, because a restore has bound both.
+inline bool is_split_brain(const VolumeCopy& first, const VolumeCopy& second) {
+  return first.state == CopyState::kBound && second.state == CopyState::kBound &&
+         (first.is_provisional || second.is_provisional) && are_rivals(first, second);
+}
 
 // "shop_db.abandoned-4fjq8c1x", from a name, a mark and an ID. At most 255 bytes.
 inline std::string set_aside_name(const std::string& name, const char* mark,

@@ -14,6 +14,9 @@ namespace es {
 
 // From the request, on the owner's clock.
 constexpr Duration kLeaseDuration = seconds(15);
+// The tasks get their stop signal this long before the lease ends, so that they can save what they hold
+// in memory.
+constexpr Duration kLeaseStopTime = seconds(3);
 // A mirror is promoted only this long after its last grant. The excess covers the drift of the
 // clocks, the rounding of the fence, and the time that tasks take to die.
 constexpr Duration kLeaseGuardTime = seconds(20);

@@ -12,6 +12,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/copy_record.h"
 #include "core/model/meta.h"
 #include "core/model/set_aside.h"
 
@@ -27,7 +28,6 @@ inline VolumeMoveId verification_mark(VolumeMirrorId mirror) { return {mirror.bi
 constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
 constexpr const char* kFailoverLabel = "edgeswarm.volume.failover";
 constexpr const char* kFreezeTimeoutLabel = "edgeswarm.volume.freeze-timeout";
-constexpr Duration kDefaultFreezeTimeout = seconds(5);
 // For a service or a `volume update` that asks only for a failover.
 constexpr Duration kDefaultMirrorAge = minutes(1);
 
@@ -39,25 +39,6 @@ constexpr size_t kMaxPassErrorBytes = 256;
 constexpr size_t kMirrorDigestBytes = 64;
 // How long a board that shuts down waits for its last passes, after its tasks have stopped.
 constexpr Duration kLastPassTimeout = seconds(30);
-
-struct MirrorSettings {
-  Duration max_age = {};  // 0: no mirror
-  Duration freeze_timeout = kDefaultFreezeTimeout;
-  Duration failover_delay = {};  // 0: a mirror is promoted only by a command
-  // Clients raise these to have the owner make a pass at once, and compare all data.
-  uint64_t requested_passes = 0;
-  uint64_t requested_comparisons = 0;
-  uint64_t accepted_losses = 0;  // clients raise this to go on in spite of DiskFault::kLostWrites
-
-  static constexpr auto kFields =
-      field_list(field(1, "MaxAge", &MirrorSettings::max_age),
-                 field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout),
-                 field(3, "FailoverDelay", &MirrorSettings::failover_delay),
-                 field(4, "RequestedPasses", &MirrorSettings::requested_passes),
-                 field(5, "RequestedComparisons", &MirrorSettings::requested_comparisons),
-                 field(6, "AcceptedLosses", &MirrorSettings::accepted_losses));
-  bool operator==(const MirrorSettings&) const = default;
-};
 
 // Checks the value of one of the three labels. Errors: kInvalid; the message describes a correct one.
 Status check_mirror_label(std::string_view name, std::string_view value);
@@ -112,6 +93,10 @@ struct VolumeMirror {
   std::string digest_at_loss = {};  // its MirrorSummary::digest, only while the owner is lost
   std::optional<VolumeDamage> damage = {};  // of the owner, as in MirrorSummary
   bool lacks_room = false;                  // see MirrorSummary
+  // This is set only after a restore, while the owner is lost, for a comparison with the backup.
+  Lineage lineage = {};
+  // The tasks of the volume have failed since a power cut, so its owner makes no pass to this mirror.
+  bool is_held = false;
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
@@ -122,8 +107,9 @@ struct VolumeMirror {
       field(7, "Failing", &VolumeMirror::is_failing), field(8, "Findings", &VolumeMirror::findings),
       field(9, "DiskFault", &VolumeMirror::has_disk_fault),
       field(10, "DigestAtLoss", &VolumeMirror::digest_at_loss),
-      field(11, "Damage", &VolumeMirror::damage),
-      field(20, "LacksRoom", &VolumeMirror::lacks_room));
+      field(11, "Damage", &VolumeMirror::damage), field(20, "LacksRoom", &VolumeMirror::lacks_room),
+      field(21, "Lineage", &VolumeMirror::lineage, since(13)),
+      field(22, "Held", &VolumeMirror::is_held, since(13)));
   bool operator==(const VolumeMirror&) const = default;
 };
 
@@ -165,13 +151,15 @@ struct MirrorSummary {
   std::string digest = {};
   std::optional<MirrorDamage> damage = {};
   bool lacks_room = false;  // the last pass has failed because this disk is too full
+  CopyRecord record = {};   // Only the report after a restore has this.
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &MirrorSummary::id), field(2, "Name", &MirrorSummary::name),
       field(3, "Complete", &MirrorSummary::is_complete), field(4, "Age", &MirrorSummary::age),
       field(5, "CreatedAt", &MirrorSummary::created_at), field(6, "Stamp", &MirrorSummary::stamp),
       field(7, "Digest", &MirrorSummary::digest), field(8, "Damage", &MirrorSummary::damage),
-      field(20, "LacksRoom", &MirrorSummary::lacks_room));
+      field(20, "LacksRoom", &MirrorSummary::lacks_room),
+      field(21, "Record", &MirrorSummary::record));
   bool operator==(const MirrorSummary&) const = default;
 };
 

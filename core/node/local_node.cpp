@@ -48,6 +48,7 @@ Instant LocalNode::run_to_completion(Step& step) {
     arbiter_.advance(step);
     fencing_.advance(step);
     agent_deadline = agent_.tick(step.now, step.wall);
+    restore_.directories().advance();
     pump_agent(step);
   } while (!step.to_self.empty());
   election_.configure(step, membership().cluster, membership().floating_address);

@@ -57,6 +57,9 @@ wire::SurvivorReport sanitized(wire::SurvivorReport report) {
     return !identity::sanitize_observation(task.status) || is_terminal(task.status.state);
   });
   identity::sanitize_inventory(report.inventory);
+  report.directories.resize(std::min(report.directories.size(), kMaxHostPaths));
+  for (wire::DirectoryRecord& one : report.directories)
+    one.users.resize(std::min(one.users.size(), kMaxCopyUsers));
   return report;
 }
 

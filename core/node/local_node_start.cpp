@@ -224,6 +224,7 @@ Result<std::unique_ptr<LocalNode>> LocalNode::start(
   if (node->replica()) ES_CHECK(check_can_heal(*node->replica(), node->membership()));
   ES_CHECK(restore_agent(node->agent_, now, wall, loaded, containers));
   node->fencing_.start(now, loaded);
+  node->restore_.directories().start(loaded);
   node->discovery_.start(now, node->options_.address);
   return node;
 }

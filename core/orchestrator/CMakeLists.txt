@@ -1,1 +1,1 @@
-es_module(orchestrator DEPS allocator placement state)
+es_module(orchestrator DEPS allocator core_volumes placement state)

@@ -19,11 +19,11 @@
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/updater.h"
-#include "core/orchestrator/volume_inventory.h"
-#include "core/orchestrator/volume_supervisor.h"
 #include "core/orchestrator/work_queue.h"
 #include "core/placement/candidate.h"
 #include "core/state/reservations.h"
+#include "core/volumes/inventory.h"
+#include "core/volumes/supervisor.h"
 
 namespace es::orchestrator {
 
@@ -32,7 +32,7 @@ struct ControlLoop::Impl {
   RestartSupervisor restarts;
   UpdateSupervisor updates;
   OrphanTracker orphans;
-  VolumeSupervisor volumes;
+  volumes::VolumeSupervisor volumes;
   ReleaseSupervisor releases;
   OneOffSupervisor one_offs;
 
@@ -76,7 +76,8 @@ struct ControlLoop::Impl {
     if (task.before && state::holds_reservation(*task.before) &&
         !(task.after && state::holds_reservation(*task.after)))
       has_freed_room = true;
-    if (mounts_named_volume(*task.object().spec)) volumes.mark_dirty();  // a move may wait for it
+    // A move may wait for the task, and a copy is in use once the task runs.
+    if (mounts_data(*task.object().spec)) volumes.mark_dirty();
     if (task.before && task.before->desired_state == TaskState::kRemove &&
         is_stateful(*task.before))
       names_of_removed.insert(task.before->service_name);
@@ -122,7 +123,7 @@ struct ControlLoop::Impl {
     if (service) reconcile_disconnected(round, *service);
     if (service && !is_active) suspend_tasks(round, id);
     if (is_active) {
-      bind_volumes_in_use(round.draft, *service);
+      volumes::bind_volumes_in_use(round.draft, *service);
       enforce_on_service(round, restarts, id);
       reconcile_devices(round, restarts, id);
       if (!releases.data().stopped().contains(id)) reconcile_mode(round, *service);
@@ -196,7 +197,7 @@ void ControlLoop::resync() { impl_->needs_resync = true; }
 Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, Instant now,
                          WallTime wall) {
   Impl& impl = *impl_;
-  Round round{draft, liveness, now, wall, impl.prng};
+  Round round{{draft, liveness, now, wall, impl.prng}};
   round.policy = draft.reschedule_policy();
   round.down_times = &impl.orphans.down_times();
   if (!std::exchange(impl.started, true)) impl.restarts.restore(round);

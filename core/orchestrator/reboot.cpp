@@ -44,12 +44,6 @@ RollingReboot with_next_target(RollingReboot reboot) {
 
 }  // namespace
 
-Duration planned_downtime(const state::Draft& draft, const Node& node) {
-  if (node.description.upgrade.is_rebooting) return kMaxSystemTrialTime;
-  const auto cluster = draft.cluster();
-  return cluster && cluster->reboot.rebooting_node() == node.id ? kRebootTimeout : Duration();
-}
-
 Status check_may_reboot(const state::Draft& draft, const state::Liveness& liveness,
                         const Node& node) {
   const std::string& name = node.description.hostname;

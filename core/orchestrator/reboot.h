@@ -8,10 +8,6 @@
 
 namespace es::orchestrator {
 
-// Returns for how long the node keeps its volumes and their tasks while it is down, because it
-// reboots on command or for a new system; 0 if it does neither.
-Duration planned_downtime(const state::Draft& draft, const Node& node);
-
 // Checks that the node can reboot now. Errors: kPrecondition, with the remedy.
 Status check_may_reboot(const state::Draft& draft, const state::Liveness& liveness,
                         const Node& node);

@@ -8,6 +8,7 @@
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/releases/handover.h"
 #include "core/state/dirty.h"
+#include "core/state/planned_downtime.h"
 #include "core/state/prefetch.h"
 
 namespace es::orchestrator {

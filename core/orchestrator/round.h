@@ -1,37 +1,18 @@
 #pragma once
 // Round: the data of one run of the control loop.
 
-#include <map>
 #include <vector>
 
-#include "core/base/prng.h"
-#include "core/base/time.h"
 #include "core/orchestrator/restart_decision.h"
-#include "core/state/draft.h"
-#include "core/state/liveness.h"
 #include "core/state/reservations.h"
+#include "core/state/round.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
 
-struct Round {
-  state::Draft& draft;
-  const state::Liveness& liveness;
-  Instant now;
-  WallTime wall;  // only for timestamps and schedules
-  Prng& prng;
-  Instant wake = kNever;
+struct Round : state::Round {
   std::vector<RestartDecision> restart_decisions = {};
   ReschedulePolicy policy = {};
-  // When this leader first saw each node that is down in that state
-  const std::map<NodeId, Instant>* down_times = nullptr;
-
-  // Pre: the node is down.
-  Instant down_since(NodeId node) const {
-    return down_times != nullptr && down_times->contains(node) ? down_times->at(node) : now;
-  }
-
-  void wake_at(Instant at) { wake = earlier(wake, at); }
 
   // Raises the desired state of the task as it is in the draft now; `task` may be an older copy.
   void set_desired(const Task& task, TaskState desired) {
@@ -84,11 +65,6 @@ inline bool is_on_invalid_node(const Round& round, const Task& task) {
   if (phase && round.liveness.of(task.node_id) != NodeState::kDown)
     return *phase >= MovePhase::kStopping;
   return is_invalid_node(round, round.draft.node(task.node_id).get());
-}
-
-// Returns true if the node is down or gone, and so will not report that a task has stopped.
-inline bool is_node_lost(const Round& round, NodeId id) {
-  return !round.draft.node(id) || round.liveness.of(id) == NodeState::kDown;
 }
 
 }  // namespace es::orchestrator

@@ -7,12 +7,15 @@
 #include "core/allocator/address_pool.h"
 #include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/slot.h"
-#include "core/orchestrator/volume_disputes.h"
 #include "core/placement/filter.h"
 #include "core/state/bounds.h"
 #include "core/state/new_task.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/binding.h"
+#include "core/volumes/rivals.h"
+#include "core/volumes/surviving_copies.h"
 
 namespace es::orchestrator {
 namespace {
@@ -27,11 +30,13 @@ class TaskAdoption {
     for (const Task& task : report.tasks) live_.insert(task.id);
   }
 
-  void adopt(const Task& reported);
+  void adopt(Task reported);
 
  private:
   bool fits_service(const Task& reported, const Service& service) const;
-  bool has_valid_addresses(const Task& reported) const;
+  bool may_hold(const Task& reported, const Service& service) const;
+  std::set<NetworkId> allowed_networks(const Service& service) const;
+  bool has_valid_addresses(const Task& reported, const Service& service) const;
   bool free_addresses(const Task& reported);
 
   state::Draft& draft_;
@@ -39,25 +44,38 @@ class TaskAdoption {
   std::set<TaskId> live_;
 };
 
-// A specification names its secrets and networks by their random IDs. So a node cannot get at a
-// secret by claiming a task, unless it has had one with that secret.
 bool TaskAdoption::fits_service(const Task& reported, const Service& service) const {
   using enum placement::Filter;
   const Task fresh = state::new_task_of(service, reported.id, {});
   // The tables still have the backup's tasks and devices of the node, so these cannot be judged.
   const auto outdated = {kResources, kHostPorts, kMaxTasks, kDevices, kFreeDevices};
-  return *reported.spec == *fresh.spec && reported.job_iteration == fresh.job_iteration &&
-         reported.host_ports.size() == fresh.host_ports.size() &&
+  return reported.job_iteration == fresh.job_iteration &&
          (reported.slot == 0) == is_global(service) && reported.slot <= state::kMaxRows &&
          placement::may_stay(placement::request_for(draft_, fresh),
                              placement::candidate_without(draft_, draft_.node(node_.id), fresh),
                              outdated);
 }
 
-bool TaskAdoption::has_valid_addresses(const Task& reported) const {
+// Any node can make up a specification, so such a task takes no slot from a node that has reported.
+bool TaskAdoption::may_hold(const Task& reported, const Service& service) const {
+  return volumes::knows_lineage(draft_) && !is_of_job(reported) &&
+         std::ranges::none_of(draft_.tasks_of_service(service.id), [&](const Ref<Task>& other) {
+           const Ref<Node> node = draft_.node(other->node_id);
+           return reported.slot != 0 && other->slot == reported.slot && node &&
+                  node->id != node_.id && !node->is_unconfirmed &&
+                  other->desired_state <= TaskState::kRunning && state::holds_reservation(*other);
+         });
+}
+
+std::set<NetworkId> TaskAdoption::allowed_networks(const Service& service) const {
   std::set<NetworkId> allowed;
-  for (const NetworkId id : networks_of(*reported.spec)) allowed.insert(id);
+  for (const NetworkId id : networks_of(*service.spec.task)) allowed.insert(id);
   if (const auto ingress = draft_.network_by_name(kIngressName)) allowed.insert(ingress->id);
+  return allowed;
+}
+
+bool TaskAdoption::has_valid_addresses(const Task& reported, const Service& service) const {
+  std::set<NetworkId> allowed = allowed_networks(service);
   return std::ranges::all_of(reported.addresses, [&](const NetworkAddress& one) {
     const Ref<Network> network = draft_.find<Network>(one.network);
     return network && allowed.erase(one.network) == 1 &&
@@ -102,7 +120,9 @@ bool TaskAdoption::free_addresses(const Task& reported) {
   return true;
 }
 
-void TaskAdoption::adopt(const Task& reported) {
+// A specification names its secrets and networks by their random IDs. So a node cannot get at a secret by
+// claiming a task, unless it has had one with that secret. A task with another specification is only held.
+void TaskAdoption::adopt(Task reported) {
   const Ref<Service> service = draft_.service(reported.service_id);
   const Ref<Task> known = draft_.task(reported.id);
   // A task that the backup knows may still have been waiting for a node.
@@ -110,11 +130,21 @@ void TaskAdoption::adopt(const Task& reported) {
                 known->service_id != reported.service_id || known->slot != reported.slot))
     return;
   if (!service || reported.id.empty() || state::is_full<Task>(draft_) ||
-      !fits_service(reported, *service) || mounts_disputed_volume(draft_, node_, reported) ||
-      !has_valid_addresses(reported) || !free_addresses(reported))
+      !fits_service(reported, *service) || volumes::mounts_unusable_copy(draft_, node_, reported))
     return;
+  const Task fresh = state::new_task_of(*service, reported.id, {});
+  const bool is_held =
+      *reported.spec != *fresh.spec || reported.host_ports.size() != fresh.host_ports.size();
+  if (is_held) {
+    if (!may_hold(reported, *service)) return;
+    std::erase_if(reported.addresses, [allowed = allowed_networks(*service)](const auto& one) {
+      return !allowed.contains(one.network);
+    });
+  }
+  if (!has_valid_addresses(reported, *service) || !free_addresses(reported)) return;
 
-  Task task = known ? *known : state::new_task_of(*service, reported.id, {});
+  Task task = known ? *known : fresh;
+  task.is_held = is_held;
   task.slot = reported.slot;
   task.node_id = node_.id;
   task.status = reported.status;
@@ -136,7 +166,7 @@ void TaskAdoption::adopt(const Task& reported) {
     replaced.connectivity = Connectivity::kConnected;
     draft_.put(std::move(replaced));
   }
-  if (state::may_be_bound(*service)) state::bind_volumes(draft_, *service, task);
+  if (state::may_be_bound(*service)) volumes::bind_volumes(draft_, *service, task);
   draft_.put(std::move(task));
 }
 
@@ -178,7 +208,7 @@ void record_survivor(state::Draft& draft, NodeId id, const wire::SurvivorReport&
   node.is_unconfirmed = false;
   draft.put(node);
   forget_absent_tasks(draft, id, report);
-  record_surviving_volumes(draft, node, report, prng);
+  volumes::record_surviving_copies(draft, node, report, prng);
   TaskAdoption adoption(draft, node, report);
   for (size_t i = 0; i < std::min(report.tasks.size(), kMaxTasksPerNode); ++i)
     adoption.adopt(report.tasks[i]);

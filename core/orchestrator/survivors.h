@@ -16,8 +16,8 @@ bool may_have_joined_after_backup(const Cluster& cluster, NodeId node);
 void add_unconfirmed_node(state::Draft& draft, Node node);
 
 // Confirms the node: records its volumes, forgets the tasks that it does not have, and adopts
-// those that were created after the backup from a specification that is in it. No effect on a node
-// that is confirmed. Pre: the statuses and volumes are sanitized; the rest is not trusted.
+// those that were created after the backup. One with another specification than the backup's is held
+// (Task::is_held). No effect on a node that is confirmed. Pre: the statuses and volumes are sanitized; the rest is not trusted.
 void record_survivor(state::Draft& draft, NodeId node, const wire::SurvivorReport& report,
                      Prng& prng);
 

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/model/abandon_advice.h"
+#include "core/model/stack.h"
+#include "core/model/task_volumes.h"
 #include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
@@ -16,60 +19,6 @@ using Copies = std::vector<Ref<VolumeCopy>>;
 
 constexpr size_t kMaxCopiesNamed = 8;  // keeps a pending reason short
 
-struct Dispute {
-  const VolumeCopy* newer = nullptr;  // null: `older` is only missing
-  const VolumeCopy* older = nullptr;  // null: there is no dispute
-};
-
-// The user is advised to abandon `older`, so it must not be the copy of some other replica.
-Dispute dispute_among(const Copies& bound) {
-  Dispute found;
-  for (const Ref<VolumeCopy>& older : bound) {
-    const auto newer = std::ranges::find_if(bound, [&](const Ref<VolumeCopy>& one) {
-      return one->is_disputed && one != older && older->competes_with(*one);
-    });
-    const Dispute dispute{newer == bound.end() ? nullptr : newer->get(), older.get()};
-    if (older->is_missing()) return dispute;
-    if (dispute.newer != nullptr && (found.older == nullptr || found.older->is_disputed))
-      found = dispute;
-  }
-  return found;
-}
-
-// Returns the pending reason, with the remedy, for a task with this claim that mounts the volume
-// `name`; empty if its owner is not in doubt.
-PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
-                             const VolumeClaim& claim) {
-  std::vector<state::Ref<VolumeCopy>> copies = draft.copies_named(name);
-  std::erase_if(copies, [](const auto& copy) { return copy->state != CopyState::kBound; });
-  if (std::ranges::any_of(copies, [&](const auto& copy) { return copy->has_claim(claim); }))
-    std::erase_if(copies, [&](const auto& copy) { return !copy->has_claim(claim); });
-
-  const auto [newer, older] = dispute_among(copies);
-  if (older == nullptr) return {};
-  const std::string& owner = state::hostname_of(draft, *older);
-  const std::string other = newer == nullptr ? "" : state::hostname_of(draft, *newer);
-  std::string text = older->title();
-  if (older->replaced_created_at != WallTime{})
-    text += " was restored from the backup to " + owner;
-  else
-    text += " is on " + owner + " according to the backup";
-  if (older->is_missing()) text += ", but is no longer there";
-  if (const VolumeMirror* mirror = state::newest_mirror(*older); mirror && newer == nullptr) {
-    return PendingReason::advising(text + "; to start with its mirror on " +
-                                       state::hostname_of(draft, mirror->node_id) + ", run",
-                                   "edgeswarm volume promote " + name + " --from " + owner);
-  }
-  if (newer == nullptr)
-    text += "; to start without its data, all of which is then lost";
-  else
-    text += "; " + other +
-            " has a copy that may be newer; to use that one, and lose what only the first has";
-  return PendingReason::advising(text + ", run",
-                                 "edgeswarm volume abandon " + name + " --node " +
-                                     (owner == other ? older->node_id.to_string() : owner));
-}
-
 template <class Keep>
 Copies filtered(Copies copies, Keep keep) {
   std::erase_if(copies, [&](const Ref<VolumeCopy>& copy) { return !keep(*copy); });
@@ -82,6 +31,101 @@ Copies in_state(const Copies& copies, CopyState state) {
 
 bool has_node(const Copies& copies, NodeId node) {
   return std::ranges::any_of(copies, [&](const auto& copy) { return copy->node_id == node; });
+}
+
+// A board that was flashed again has the name of its former node.
+std::string node_argument(const Draft& draft, const VolumeCopy& copy, const VolumeCopy& other) {
+  const std::string& hostname = state::hostname_of(draft, copy);
+  return hostname == state::hostname_of(draft, other) ? copy.node_id.to_string() : hostname;
+}
+
+// The advised command keeps the copy that the backup does not have, because the file keeps the other.
+PendingReason split_brain_reason(const Draft& draft, const VolumeCopy& older,
+                                 const VolumeCopy& later) {
+  const auto keep = [&](const VolumeCopy& kept, const VolumeCopy& other) {
+    return std::pair(
+        "to use the copy on " + state::hostname_of(draft, kept) + ", run",
+        "edgeswarm volume abandon " + other.name + " --node " + node_argument(draft, other, kept));
+  };
+  const auto [keep_older, abandon_later] = keep(older, later);
+  const auto [keep_later, abandon_older] = keep(later, older);
+  return PendingReason::advising(
+      older.title() +
+          " has two copies since the restore, and each may have data that the other lacks; " +
+          keep_older + " `" + abandon_later + "`; " + keep_later,
+      abandon_older);
+}
+
+// Returns the command that brings the copy back from the newest scheduled backup, together with the
+// other volumes of its tasks. It is empty if that backup cannot have the copy.
+std::string backup_command(const Draft& draft, const VolumeCopy& copy, bool is_only_copy) {
+  const auto cluster = draft.cluster();
+  const auto may_be_saved = [&](const VolumeCopy& one) {
+    // A copy that has moved is newer than the backup that has its data.
+    return !one.has_options && (state::is_in_last_backup(*cluster, one) || !one.ancestor.empty());
+  };
+  if (!cluster || !cluster->backup || !cluster->backup->last_success ||
+      !cluster->backup->spec.has_volumes || !may_be_saved(copy))
+    return {};
+  std::set<std::string> names{copy.name};
+  for (const Ref<VolumeCopy>& other : draft.copies_on(copy.node_id)) {
+    if (may_be_saved(*other) &&
+        std::ranges::any_of(copy.claims, [&](const auto& one) { return other->has_claim(one); }))
+      names.insert(other->name);
+  }
+  return "edgeswarm volume restore " +
+         (is_only_copy ? "" : "--node " + copy.node_id.to_string() + " ") +
+         cluster->backup->last_success->file + " " + joined_with({names.begin(), names.end()}, " ");
+}
+
+PendingReason missing_reason(const Draft& draft, const VolumeCopy& copy) {
+  const std::string& owner = state::hostname_of(draft, copy);
+  const std::string text =
+      copy.title() + " is on " + owner + " according to the backup, but is no longer there";
+  if (const VolumeMirror* const mirror = state::newest_mirror(copy))
+    return PendingReason::advising(text + "; to start with its mirror on " +
+                                       state::hostname_of(draft, mirror->node_id) + ", run",
+                                   "edgeswarm volume promote " + copy.name + " --from " + owner);
+  return PendingReason::advising(text +
+                                     "; `edgeswarm volume restore` gets it from a backup; to start "
+                                     "without its data, all of which is then lost, run",
+                                 "edgeswarm volume abandon " + copy.name + " --node " + owner);
+}
+
+// Returns why the task must not open the copy with its image; empty if it may.
+PendingReason barred_reason(const Task& task, const VolumeCopy& copy) {
+  if (label_value(copy.barred_versions, task.service_name.c_str()) != version_mark(*task.spec))
+    return {};
+  const bool has_stack = task.spec->container.labels.contains(kStackLabel);
+  return PendingReason::advising(
+      "since the backup, another image has opened " + copy.title() +
+          ", and may have converted its data; to go back, give it the backup's data with "
+          "`edgeswarm volume restore`; to start the backup's image on the newer data, run "
+          "`edgeswarm service update --force " +
+          task.service_name + "`; to go on, deploy the newer version again with",
+      has_stack ? "edgeswarm stack deploy"
+                : "edgeswarm service update --image IMAGE " + task.service_name);
+}
+
+// Returns why a task must wait for the user after a restore; empty if it need not. `copies`: those among
+// which it chooses.
+PendingReason restore_reason(const Draft& draft, const Task& task, const Copies& copies) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    for (const Ref<VolumeCopy>& other : draft.copies_named(copy->name)) {
+      // A copy that several replicas share may have a rival for only some of them.
+      if (!is_split_brain(*copy, *other) ||
+          !(has_node(copies, other->node_id) || copy->claims.empty()))
+        continue;
+      return copy->meta.created_index < other->meta.created_index
+                 ? split_brain_reason(draft, *copy, *other)
+                 : split_brain_reason(draft, *other, *copy);
+    }
+  }
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (copy->is_missing()) return missing_reason(draft, *copy);
+    if (PendingReason why = barred_reason(task, *copy); !why.empty()) return why;
+  }
+  return {};
 }
 
 // "volume db is on pi-1, pi-2"
@@ -214,6 +258,11 @@ bool VolumeConstraint::allows(NodeId node) const {
 VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   VolumeConstraint constraint;
   const Ref<Service> service = draft.service(task.service_id);
+  if (service && task.slot == 0 && mounts_named_volume(*task.spec)) {
+    for (const Ref<VolumeCopy>& copy : draft.copies_on(task.node_id)) {
+      if (constraint.conflict.empty()) constraint.conflict = barred_reason(task, *copy);
+    }
+  }
   if (!service ||
       !(state::may_be_bound(*service) || (state::has_affinity(draft, task) && task.slot != 0)))
     return constraint;
@@ -226,6 +275,8 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
       state::bindable_volumes(draft, task, NodeId{{0, 1}}, other);
   if (names != other_names) restrict_to(draft, claimed_copies(draft, *service, task), constraint);
   for (const Ref<VolumeCopy>& copy : constraint.copies) exclude_if_in_transit(*copy, constraint);
+  if (PendingReason why = restore_reason(draft, task, constraint.copies); !why.empty())
+    constraint.conflict = std::move(why);
 
   for (const std::string& name : names) {
     if (std::ranges::count(other_names, name) == 0) continue;
@@ -235,9 +286,9 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
       if (!draft.node(copy->node_id)) constraint.needs_inventory = true;
     }
     for (const Ref<VolumeCopy>& copy : all) exclude_if_in_transit(*copy, constraint);
-    restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
-    if (PendingReason why = dispute_reason(draft, name, {service->spec.name, task.slot});
-        !why.empty())
+    const Copies own = copies_for(draft, *service, task, all, constraint.conflict);
+    restrict_to(draft, own, constraint);
+    if (PendingReason why = restore_reason(draft, task, own); !why.empty())
       constraint.conflict = std::move(why);
   }
   if (const Copies shared = state::affinity_copies(draft, task);
@@ -263,7 +314,8 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
   const auto arguments = [&](const char* flag) {
     return copy.name + (is_only_copy ? "" : flag + hostname);
   };
-  const std::string abandon = abandon_advice(arguments(" --node "));
+  const std::string restore = backup_command(draft, copy, is_only_copy);
+  const std::string last_resort = abandon_advice(arguments(" --node "));
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
@@ -275,8 +327,14 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             ", run",
         "edgeswarm volume promote " + arguments(" --from "));
   }
+  const bool offers_backup = !restore.empty() && (is_lost || is_absent);
+  const std::string abandon = (offers_backup ? "if its data is lost, `" + restore +
+                                                   "` brings back that of the newest backup; "
+                                             : "") +
+                              last_resort;
   if (!draft.node(copy.node_id))
-    return {where + "; " + abandon, "edgeswarm volume abandon " + arguments(" --node ")};
+    return {where + "; " + abandon,
+            offers_backup ? restore : "edgeswarm volume abandon " + arguments(" --node ")};
   const std::string inspect = "edgeswarm node inspect --pretty " + hostname;
   if (is_absent) return {where + "; " + abandon, "on " + hostname + ": lsblk"};
   if (copy.has_options && !is_lost) return {where + "; " + abandon, inspect};

@@ -63,14 +63,17 @@ struct MirrorChange {
     // The volume `name` is read. If it has `digest`, it gets the verification_mark() of `mirror`.
     // Otherwise, pass_found() reports a difference for `mirror`.
     kVerify,
+    kRecord,  // the record of the volume `name` is completed_by() `record`
   };
   Kind kind;
   VolumeMirrorId mirror = {};
   std::string name = {};
-  WallTime created_at = {};  // for kPromote: of the new volume; for kVerify: of the volume
-  Labels replacements = {};  // for kReplace, by the name of the volume
+  WallTime created_at =
+      {};  // for kPromote: of the new volume; for kVerify and kRecord: of the volume
+  Labels replacements = {};                 // for kReplace, by the name of the volume
   std::optional<VolumeDamage> damage = {};  // for kSetAside
   std::string digest = {};                  // for kVerify; see MirrorSummary
+  CopyRecord record = {};                   // for kRecord
 
   bool operator==(const MirrorChange&) const = default;
 };

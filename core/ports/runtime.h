@@ -14,6 +14,7 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/container_spec.h"
+#include "core/model/copy_record.h"
 #include "core/model/data_path.h"
 #include "core/model/log_driver.h"
 #include "core/model/network.h"
@@ -95,6 +96,7 @@ struct ContainerConfig {
   std::vector<std::string> recreated_host_paths = {};
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
   bool checks_data = false;                 // see ContainerExited::is_data_unchanged
+  CopyUser copy_user = {};                  // for the records of its named volumes; see opened_by()
 };
 
 struct ContainerStarted {

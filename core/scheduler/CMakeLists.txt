@@ -1,1 +1,1 @@
-es_module(scheduler DEPS state placement)
+es_module(scheduler DEPS state placement core_volumes)

@@ -124,6 +124,10 @@ FilterResult NodeFilter::filter_nodes(const Task& task) const {
     if (const auto index = candidates_.index_of(task.node_id)) check(*index);
     if (found.passing.empty()) stay_without_data_path(request, found);
     if (found.passing.empty()) found.pending_reason.text = pipeline.explanation();
+    if (!request.volumes.conflict.empty()) {
+      found.pending_reason = request.volumes.conflict;
+      found.pending_reason.reason = TaskReason::kVolume;
+    }
     if (request.devices.in_use.contains(task.node_id))
       found.pending_reason.text = "the node " + request.devices.in_use.at(task.node_id);
     return found;

@@ -12,6 +12,7 @@
 #include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/binding.h"
 
 namespace es::scheduler {
 
@@ -123,7 +124,7 @@ bool Round::place(const Task& task) {
   candidates_.add(assigned);
   const Ref<Service> service = draft_.service(task.service_id);
   if (service && state::may_be_bound(*service))
-    state::bind_volumes(draft_, *service, assigned, liveness_.paths_of(assigned.node_id));
+    volumes::bind_volumes(draft_, *service, assigned, liveness_.paths_of(assigned.node_id));
   state::bind_devices(draft_, assigned, *assigned.spec);
   draft_.put(std::move(assigned));
   if (task.node_id.empty() && is_interchangeable(draft_, task))

@@ -2,23 +2,12 @@
 
 #include <algorithm>
 
-#include "core/base/hash.h"
-#include "core/model/limits.h"
-#include "core/model/task_settings.h"
 #include "core/model/task_volumes.h"
 #include "core/state/affinity.h"
-#include "core/state/bounds.h"
 #include "core/state/reservations.h"
 
 namespace es::state {
 namespace {
-
-// The scheduler draws no random numbers. A task creates at most one copy of each name.
-VolumeCopyId copy_id(TaskId task, const std::string& name) {
-  Hash64 hash;
-  hash.add(name);
-  return {{task.bits.high ^ hash.value(), task.bits.low ^ hash.value()}};
-}
 
 PlaceholderValues values_on(const Draft& draft, const Task& task, NodeId node,
                             const NodeDescription& description) {
@@ -41,27 +30,11 @@ bool has_bound_copy(const Draft& draft, const std::string& name) {
   });
 }
 
-// A copy can be disputed with those of several replicas, and the user decides for each of them.
-bool has_rival(const VolumeCopy& copy, const std::vector<Ref<VolumeCopy>>& copies) {
-  return std::ranges::any_of(copies, [&](const Ref<VolumeCopy>& other) {
-    return other->id != copy.id && other->state == CopyState::kBound && other->competes_with(copy);
-  });
-}
-
 bool is_written_file(const Draft& draft, const Volume& volume) {
   return binds_when_written(volume) &&
          std::ranges::any_of(draft.copies_named(volume.name), [](const Ref<VolumeCopy>& copy) {
            return copy->state == CopyState::kUnbound;
          });
-}
-
-// A task that lacks its source fails, and must be free to try another node.
-bool may_tie(const Task& task, const HostPath* found) {
-  if (found == nullptr || !found->holds_data()) return false;
-  return found->kind != HostPathKind::kMissing ||
-         std::ranges::any_of(
-             task_settings_of(task.spec->container.labels).created_host_paths,
-             [&](const std::string& one) { return normalized_path(one) == found->path; });
 }
 
 }  // namespace
@@ -106,51 +79,6 @@ std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy) {
                               &Volume::name) == 0;
   });
   return tasks;
-}
-
-void bind_volumes(Draft& draft, const Service& service, const Task& task, const HostPaths& paths) {
-  const Ref<Node> node = draft.node(task.node_id);
-  if (!node) return;
-  const VolumeClaim claim{service.spec.name, task.slot};
-  const bool claims = service.spec.mode.replicated.has_value();  // the slots of a job do not return
-  for (const std::string& name : bindable_volumes(draft, task, node->id, node->description)) {
-    const std::vector<Ref<VolumeCopy>> copies = draft.copies_named(name);
-    const auto own =
-        std::ranges::find(copies, node->id, [](const auto& one) { return one->node_id; });
-    VolumeCopy copy;
-    if (own != copies.end()) {
-      copy = **own;
-    } else if (is_full<VolumeCopy>(draft) ||
-               (name.starts_with('/') && !may_tie(task, find_path(paths, name)))) {
-      continue;
-    } else {
-      copy.id = copy_id(task.id, name);
-      // This draft may have removed the task's earlier copy, whose directory is gone.
-      if (draft.base().rows<VolumeCopy>().contains(copy.id)) ++copy.id.bits.low;
-      copy.name = name;
-      copy.node_id = node->id;
-      copy.has_options = copy.is_host_path();  // it is neither mirrored nor moved
-      if (copy.is_host_path() && find_path(paths, name)->kind != HostPathKind::kMissing)
-        copy.presence = CopyPresence::kPresent;
-    }
-    if (copy.state == CopyState::kAbandoned || copy.state == CopyState::kExempt) continue;
-    copy.state = CopyState::kBound;
-    if (task.status.state == TaskState::kAssigned && !has_rival(copy, copies))
-      copy.is_disputed = false;
-    copy.hostname = node->description.hostname;
-    if (!copy.mirror) {
-      for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {
-        if (volume.name == name && !copy.mirror) copy.mirror = mirror_settings_of(volume.labels);
-      }
-    }
-    // The volume supervisor fills this in.
-    if (!copy.service_mirror && !copy.has_options && mirror_settings_of(service.spec.labels))
-      copy.service_mirror.emplace();
-    copy.discard_reason = DiscardReason::kNone;
-    if (claims && !copy.has_claim(claim)) copy.claims.push_back(claim);
-    if (copy.claims.size() > kMaxTasksPerNode) copy.claims.erase(copy.claims.begin());
-    if (own == copies.end() || copy != **own) draft.put(std::move(copy));
-  }
 }
 
 Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node) {
@@ -204,6 +132,15 @@ Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy) {
     if (kept && !kept->is_discarded() && kept->set_aside && kept->set_aside->damage) return kept;
   }
   return nullptr;
+}
+
+bool is_in_last_backup(const Cluster& cluster, const VolumeCopy& copy) {
+  if (!cluster.backup || !cluster.backup->last_success) return false;
+  const BackupSpec& spec = cluster.backup->spec;
+  const BackupRun& run = *cluster.backup->last_success;
+  return spec.has_volumes && !copy.is_host_path() && !copy.is_old_copy() &&
+         (!copy.has_options || spec.has_bind_volumes) &&
+         copy.meta.created_at + run.duration <= run.ended_at;
 }
 
 std::string damage_text(const Draft& draft, const VolumeDamage& damage) {

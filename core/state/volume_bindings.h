@@ -26,12 +26,6 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
 // The tasks on the copy's node that mount it and have not ended.
 std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy);
 
-// Binds the task's volumes on its node, and claims them for its slot. Leaves abandoned and exempt
-// copies as they are. Binds a host path only if `paths`, the report of that node, shows that it
-// holds data. Pre: may_be_bound(service).
-void bind_volumes(Draft& draft, const Service& service, const Task& task,
-                  const HostPaths& paths = {});
-
 // The copy with this name on the node; null: there is none.
 Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node);
 
@@ -50,6 +44,10 @@ const VolumeMirror* newest_mirror(const VolumeCopy& copy);
 Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy);
 // Returns "the disk of pi-2 has lost the file base/1", or the like.
 std::string damage_text(const Draft& draft, const VolumeDamage& damage);
+
+// Returns true if the last scheduled backup that has succeeded has the copy. A volume that has moved
+// since is a new copy, and counts only after the next backup.
+bool is_in_last_backup(const Cluster& cluster, const VolumeCopy& copy);
 
 // The node's host name, or its ID if it was removed.
 std::string hostname_of(const Draft& draft, NodeId node);

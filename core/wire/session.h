@@ -185,6 +185,18 @@ struct LeaseAssignment {
   bool operator==(const LeaseAssignment&) const = default;
 };
 
+// What the leader knows of the record of one of the node's volumes; see completed_by().
+struct KnownRecord {
+  std::string name;
+  WallTime created_at;
+  CopyRecord record;
+
+  static constexpr auto kFields = field_list(field(1, "Name", &KnownRecord::name),
+                                             field(2, "CreatedAt", &KnownRecord::created_at),
+                                             field(3, "Record", &KnownRecord::record));
+  bool operator==(const KnownRecord&) const = default;
+};
+
 // All that a node must do with volumes. It is one value, because a move ends with changes in several
 // of these lists. A mirror that is in none of them has lost its volume.
 struct VolumeAssignments {
@@ -194,8 +206,9 @@ struct VolumeAssignments {
   std::vector<std::string> paths = {};        // to examine: the bind sources of all services
   std::vector<std::string> bound_paths = {};  // those that have held data on this node
   std::vector<LeaseAssignment> leases = {};
-  Labels replacements = {};  // VolumeCopy::replacement, by the name of the volume
-  Labels discarded = {};     // the volumes to delete, each with its reason for the log
+  Labels replacements = {};               // VolumeCopy::replacement, by the name of the volume
+  Labels discarded = {};                  // the volumes to delete, each with its reason for the log
+  std::vector<KnownRecord> records = {};  // of the volumes that lack one, or have mirror settings
 
   static constexpr auto kFields =
       field_list(field(1, "Volumes", &VolumeAssignments::volumes),
@@ -205,7 +218,8 @@ struct VolumeAssignments {
                  field(5, "BoundPaths", &VolumeAssignments::bound_paths),
                  field(6, "Leases", &VolumeAssignments::leases),
                  field(7, "Replacements", &VolumeAssignments::replacements),
-                 field(20, "Discarded", &VolumeAssignments::discarded));
+                 field(20, "Discarded", &VolumeAssignments::discarded),
+                 field(21, "Records", &VolumeAssignments::records));
   bool operator==(const VolumeAssignments&) const = default;
 };
 
@@ -299,6 +313,17 @@ struct FindingsReport {
   bool operator==(const FindingsReport&) const = default;
 };
 
+// From the owner of a volume: it makes no pass to this mirror, because the volume's tasks have not run
+// well since a power cut (core/node/fencing/mirror_hold.h).
+struct HoldReport {
+  VolumeMirrorId mirror;
+  bool is_expired = false;  // The mirror must be set aside, so that a new one can be made.
+
+  static constexpr auto kFields = field_list(field(1, "Mirror", &HoldReport::mirror),
+                                             field(2, "Expired", &HoldReport::is_expired));
+  bool operator==(const HoldReport&) const = default;
+};
+
 // Each list has at most kMaxVolumesPerNode entries.
 struct VolumeInventory {
   std::vector<VolumeSummary> volumes;  // all named ones, by name
@@ -309,6 +334,7 @@ struct VolumeInventory {
   std::vector<VolumeMirrorId> failing_mirrors = {};  // of this node's volumes
   std::vector<FindingsReport> findings = {};         // the same, once a pass has succeeded
   std::vector<LeaseReport> leases = {};
+  std::vector<HoldReport> holds = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Volumes", &VolumeInventory::volumes),
@@ -317,7 +343,7 @@ struct VolumeInventory {
       field(5, "Paths", &VolumeInventory::paths),
       field(6, "FailingMirrors", &VolumeInventory::failing_mirrors),
       field(7, "Findings", &VolumeInventory::findings),
-      field(8, "Leases", &VolumeInventory::leases));
+      field(8, "Leases", &VolumeInventory::leases), field(9, "Holds", &VolumeInventory::holds));
   bool operator==(const VolumeInventory&) const = default;
 };
 

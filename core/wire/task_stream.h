@@ -41,7 +41,7 @@ struct TaskAccess {
                  field(3, "Port", &TaskAccess::port));
 };
 
-// The stream carries the requests of the API that export or import this volume.
+// The stream carries the requests of the API that export, import or remove this volume.
 struct VolumeAccess {
   std::string volume;
 

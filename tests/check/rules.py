@@ -22,14 +22,15 @@ from documents import document_violations, documents
 CORE = {"base": set(), "text_template": {"base"}, "model": {"base", "text_template"}, "wire": {"base", "model"}}
 for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
-for _module in ("alerting", "placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
+for _module in ("alerting", "placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution", "volumes"):
     CORE[_module] = {"base", "model", "wire", "state"}
 CORE["membership"] = {"base"}
 CORE["updater"] = {"base", "model", "membership"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
 for _module in ("scheduler", "orchestrator"):
-    CORE[_module].add("placement")  # both give nodes to tasks
+    CORE[_module] |= {"placement", "volumes"}  # both give nodes to tasks
+CORE["volumes"].add("placement")  # a copy goes only where its tasks can follow
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 
@@ -96,7 +97,9 @@ type_traits typeindex typeinfo unordered_map unordered_set utility valarray vari
 
 # Only the thread pool and the store start threads, and a job may start the stages of its pipeline.
 THREAD_START = r"\b(std::j?thread\b(?!::)|std::async\b|pthread_create\b|uv_thread_create\w*|uv_queue_work\b)"
-EXEMPT = {THREAD_START: ("platform/linux/loop/jobs.", "platform/linux/store/sqlite_store.",
+COPY_STATE = r"(\.|->)state = [^;]*CopyState::"
+EXEMPT = {COPY_STATE: ("core/volumes/transitions.",),
+          THREAD_START: ("platform/linux/loop/jobs.", "platform/linux/store/sqlite_store.",
                          "platform/linux/os/background_thread.")}
 
 # Words that are not allowed in code (except in comments and strings), where, and the reason or the
@@ -106,6 +109,7 @@ BANNED = [
     (r"\b(system|steady|high_resolution)_clock\b", ("core", "tests/scenario", "tests/sim"), "an event carries the time"),
     (r"\bstd::(thread|jthread|mutex|atomic\w*|async|condition_variable)\b", ("core",), "the core is one function on one thread"),
     (THREAD_START, ("platform", "services"), "run blocking work with loop::Jobs (platform/linux/loop/jobs.h)"),
+    (COPY_STATE, ("core",), "change the state of a copy with a transition (core/volumes/transitions.h)"),
     (r"\b(throw|try|catch)\b(?!\w)", ("core",), "core returns Result or a value, it throws nothing"),
     (r"\b(rand|srand|time|clock_gettime|gettimeofday)\s*\(", ("core",), "time and entropy are inputs"),
     (r"\b(getaddrinfo|uv_getaddrinfo|gethostbyname|getpwnam|getpwuid|getgrnam|getgrgid)(_r)?\s*\(", ("core", "platform", "services"),

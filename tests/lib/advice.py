@@ -2,11 +2,26 @@
 
 tests/check/test_advice_is_followed.py looks for the calls of these functions, so give them each kind as a literal.
 """
+import os
 import re
 import shlex
+import subprocess
 
 from .status import problems, wait_problem
-from .waiting import wait_for
+from .waiting import TIMEOUT_SCALE, wait_for
+
+
+class Context:
+    """A user who reaches these boards through a context, as from a laptop. Pass it to follow_advice() as `on`."""
+
+    def __init__(self, lab, boards):
+        self.lab = lab
+        for words in (("create", "site", *(f"unix://{board.socket_path}" for board in boards)), ("use", "site")):
+            assert self.call("context", *words).returncode == 0
+
+    def call(self, *words, timeout=60):
+        return subprocess.run([self.lab.binary, *words], capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL,
+                              timeout=timeout * TIMEOUT_SCALE, env={"PATH": os.environ["PATH"], "HOME": self.lab.directory})
 
 
 def commands_in(text):

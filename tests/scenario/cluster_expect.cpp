@@ -198,7 +198,7 @@ Status ClusterScenario::expect_release(Line& line) {
   ES_TRY(const std::string stack, line.word("a stack"));
   ES_TRY(const state::Tables* tables, world_.tables());
   const state::Draft draft(*tables);
-  const Releases releases = orchestrator::releases_of(draft, stack);
+  const Releases releases = state::releases_of(draft, stack);
   StackRelease release = releases.empty() ? StackRelease() : *releases.back();
   const auto number = line.optional_word();
   for (const auto& one : releases) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/orchestrator/commands/restore.h"
+#include "core/volumes/restore_target.h"
 
 namespace es::sim {
 
@@ -14,14 +14,24 @@ constexpr Duration kRestoreReportTimeout = seconds(30);
 Status restore_one_volume(Cluster& cluster, const Board& manager, const state::Tables& saved,
                           NodeId from, Volume volume) {
   const state::Tables& tables = *manager.node()->tables();
-  orchestrator::RestoreRequest request{volume.name, from, saved.node(from)->description.hostname,
-                                       manager.id()};
+  volumes::RestoreRequest request{volume.name, from, saved.node(from)->description.hostname,
+                                  manager.id()};
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (cluster.board(i).is_up()) request.disks[cluster.board(i).id()] = {};
   }
-  const auto target = orchestrator::restore_target(state::Draft(tables), request);
+  volume.record.lineage = snapshot_of(volume.record.lineage, number_of(volume, kStampLabel));
+  request.saved[volume.name] = volume.record.lineage;
+  const auto target = volumes::restore_target(state::Draft(tables), request);
   // No task needs the data, or no node can take it.
   if (!target.ok() || target->node.empty()) return {};
+  if (target->step == volumes::RestoreStep::kPromote) {
+    ES_CHECK(cluster.command(orchestrator::PromoteVolume{volume.name, from.to_string()}));
+    return {};
+  }
+  // No simulated card goes back in time, so a board's own copy is never older than the backup.
+  if (target->step == volumes::RestoreStep::kReplace)
+    return corrupt("volume " + volume.name + " counts as older than its backup");
+  if (target->step == volumes::RestoreStep::kNone) return {};
   const orchestrator::RestoreVolume command{volume.name, from, target->node};
   volume.labels.erase(kHandedOverLabel);
   Board& board = cluster.board(cluster.world().boards_by_node.at(target->node).back());

@@ -1,7 +1,7 @@
 // simulate: runs simulated clusters, one seed after the other.
 //
 //     simulate [--seeds N] [--from S] [--seed S] [--twice K] [--jobs J] [--trace [LINES]] [--hash]
-//              [--no-shrink] [--stacks|--placement|--channels]
+//              [--no-shrink] [--stacks|--placement|--channels|--restores]
 //     simulate --raft [--seeds N] [--from S] [--seed S]
 //     simulate --speed
 //     simulate --nodes N
@@ -12,7 +12,7 @@
 // runs Raft alone (tests/sim/raft_run.h), with more faults and many more seeds a second.
 // With --stacks, each seed has the releases of a drawn stack, and no other clients. With
 // --placement, it has unequal boards, and a stack that hardly fits. With --channels, a small site gets
-// the bundles of a publisher.
+// the bundles of a publisher. --restores runs only the seeds that end with the restore of a backup.
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -45,6 +45,7 @@ constexpr int kMaxShrinkRuns = 120;
 struct Arguments {
   bool raft = false;
   bool speed = false;
+  bool only_restores = false;
   es::sim::Load load = es::sim::Load::kMixed;
   uint64_t seeds = 500;
   uint64_t from = 1;
@@ -78,6 +79,10 @@ bool parse(int argc, char** argv, Arguments& out) {
     }
     if (option == "--stacks" || option == "--placement") {
       out.load = option == "--stacks" ? es::sim::Load::kStack : es::sim::Load::kPlacement;
+      continue;
+    }
+    if (option == "--restores") {
+      out.only_restores = true;
       continue;
     }
     if (option == "--channels") {
@@ -189,7 +194,10 @@ Totals run_job(uint64_t job, const Arguments& arguments) {
   Totals totals;
   const double began = cpu_seconds();
   for (uint64_t i = job; i < arguments.seeds; i += arguments.jobs) {
-    const SimulationResult result = run_seed(arguments.from + i, arguments);
+    const uint64_t seed = arguments.only_restores ? es::sim::next_restore_seed(arguments.from) +
+                                                        i * es::sim::kRestoreSeedInterval
+                                                  : arguments.from + i;
+    const SimulationResult result = run_seed(seed, arguments);
     ++(result.violation.empty() ? totals.passed : totals.failed);
     totals.steps += result.steps;
     totals.virtual_s += static_cast<double>(result.virtual_time.ms()) / 1e3;

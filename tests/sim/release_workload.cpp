@@ -150,7 +150,7 @@ bool ReleaseWorkload::is_broken(const std::string& name) {
 // An outage never fails a good release, and a bad one does not stay.
 std::string ReleaseWorkload::check_verdicts() {
   for (const auto& release :
-       orchestrator::releases_of(state::Draft(*cluster_.tables()), kDrawnStackName)) {
+       state::releases_of(state::Draft(*cluster_.tables()), kDrawnStackName)) {
     const auto is_faulty = [this](const ServiceSpec& spec) { return stack_.is_faulty(spec); };
     if (release->phase == ReleasePhase::kFailed &&
         std::ranges::none_of(release->services, is_faulty))
@@ -232,7 +232,7 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
     if (is_kept && is_safe && release.kept.size() == 1 && !may_pause)
       return "service " + spec.name + " is kept without a reason";
   }
-  const auto history = orchestrator::releases_of(state::Draft(now), kDrawnStackName);
+  const auto history = state::releases_of(state::Draft(now), kDrawnStackName);
   for (const state::Ref<Service>& old : drawn_services(before)) {
     // A service of no release in the history may be removed if another service has its data.
     const bool is_named = std::ranges::any_of(history, [&](const auto& one) {
@@ -308,7 +308,7 @@ std::string ReleaseWorkload::describe() {
     return words;
   };
   for (const auto& release :
-       orchestrator::releases_of(state::Draft(*cluster_.tables()), kDrawnStackName)) {
+       state::releases_of(state::Draft(*cluster_.tables()), kDrawnStackName)) {
     text += "\n    release " + std::to_string(release->number) + " " +
             std::string(to_string(release->phase)) + " " + release->cause + "; restores " +
             std::to_string(release->restored_number) + "; kept: " + joined_with(release->kept, " ");

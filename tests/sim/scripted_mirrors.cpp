@@ -8,6 +8,12 @@ std::string scripted_digest(const Volume& volume) {
   return "opened " + label_value(volume.labels, kOpenedLabel);
 }
 
+CopyRecord record_of_mirror(const Volume& origin) {
+  CopyRecord record = origin.record;
+  record.lineage = snapshot_of(record.lineage, number_of(origin, kStampLabel));
+  return record;
+}
+
 }  // namespace
 
 void ScriptedMirrors::watch(Listener* listener) {
@@ -40,10 +46,11 @@ void ScriptedMirrors::report() {
                    one.taken_at.has_value(),
                    {},
                    one.volume.created_at,
-                   one.is_newer,
+                   number_of(one.volume, kStampLabel) + (one.is_newer ? 1'000 : 0),
                    one.taken_at ? scripted_digest(one.volume) : "",
                    one.damage});
     all.back().lacks_room = is_full_;
+    all.back().record = record_of_mirror(one.volume);
     if (one.taken_at) all.back().age = schedule_.now() - *one.taken_at;
   }
   if (listener_ != nullptr) listener_->mirrors_changed(std::move(all));
@@ -150,6 +157,12 @@ Status ScriptedMirrors::run(Pass& pass, const ports::MirrorPass& order, Step ste
   ES_CHECK(peer->check_damage(pass.order, self_));
   if (step == Step::kLastRound) {
     unsent_.erase(order.volume);
+    // The stamp rises with each pass that has changes.
+    if (const uint64_t stamp = number_of(volume, kOpenedLabel) + 1;
+        stamp != number_of(volume, kStampLabel)) {
+      volume.labels[kStampLabel] = std::to_string(stamp);
+      runtime_.put_volume(volume);
+    }
     pass.sent[order.mirror] = {std::move(volume), schedule_.now()};
     return {};
   }
@@ -181,11 +194,23 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   const bool has_volume = found != runtime_.volumes().end();
   if (change.kind == kVerify) return verify(change);
   if (change.kind == kDiscard) return runtime_.remove_volume(change.name);
+  if (change.kind == kRecord) {
+    if (!has_volume || found->second.created_at != change.created_at) return;
+    Volume volume = found->second;
+    volume.record = completed_by(volume.record, change.record);
+    return runtime_.put_volume(std::move(volume));
+  }
   if (change.kind == kReplace) {
     for (const auto& [name, replacement] : change.replacements) {
       Volume earlier{replaced_volume_name(name, replacement), {}, {}};
       earlier.set_aside = SetAside{SetAsideReason::kReplaced, name};
       runtime_.create_volume(std::move(earlier));
+      if (runtime_.volumes().contains(name)) {
+        Volume restored = runtime_.volumes().at(name);
+        restored.record = record_of_mirror(restored);
+        for (CopyUser& user : restored.record.users) user.image = 0;
+        runtime_.put_volume(std::move(restored));
+      }
       runtime_.remove_volume(replacement);
     }
     return;
@@ -206,6 +231,7 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
     if (change.kind == kSetAside)
       volume.set_aside = SetAside{SetAsideReason::kFormerMirror, volume.name, change.damage};
     volume.name = change.name;
+    volume.record = change.kind == kPromote ? record_of_mirror(volume) : CopyRecord();
     if (change.kind == kPromote) volume.created_at = change.created_at;
     runtime_.put_volume(std::move(volume));
   }

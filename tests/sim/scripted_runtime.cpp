@@ -67,7 +67,7 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   state.run = next_run_++;
   state.reserved = config.resources.reservations;
   if (state.behaviour.exits_with != 0) state.slot = config.name.substr(0, config.name.rfind('.'));
-  for (const Mount& one : config.mounts) mount(state, one);
+  for (const Mount& one : config.mounts) mount(state, one, config.copy_user);
   state.fenced_at = kNever;
   fence(config.task, state);
   state.devices = config.settings.devices;
@@ -95,7 +95,7 @@ void ScriptedRuntime::open_devices(TaskId task, ContainerState& state) {
 }
 
 // The source of each bind mount is a directory.
-void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
+void ScriptedRuntime::mount(ContainerState& state, const Mount& mount, const CopyUser& user) {
   if (mount.type == MountType::kBind && !mount.read_only) {
     state.storage = Storage::kStateful;
     if (mount.source.starts_with("/srv")) openings_.push_back({state.slot, {mount.source, {}, {}}});
@@ -105,6 +105,12 @@ void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
   Volume& volume = volumes_.at(mount.source);
   volume.labels[kOpenedLabel] =
       std::to_string(parse_count(volume.labels[kOpenedLabel]).value_or(0) + 1);
+  script_.earlier_states.push_back(number_of(volume, kStateLabel));
+  volume.labels[kStateLabel] = std::to_string(script_.earlier_states.size() - 1);
+  if (const CopyRecord before = volume.record; !volume.labels.contains(kAnonymousLabel)) {
+    volume.record = opened_by(before, user, 2 * script_.earlier_states.size());
+    if (volume.record != before) report_volumes();
+  }
   if (holds_state(volume) && !mount.read_only) state.storage = Storage::kStateful;
   if (!is_bindable(volume)) return;
   VolumeOpening opening{state.slot, volume};
@@ -121,6 +127,8 @@ void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
 void ScriptedRuntime::create_volume(Volume volume) {
   if (volumes_.contains(volume.name)) return;
   volume.created_at = WallTime{++script_.volume_count};
+  if (volume.record.lineage.data == 0)
+    volume.record.lineage.data = record_number(2 * static_cast<uint64_t>(script_.volume_count));
   volumes_.emplace(volume.name, volume);
   report_volumes();
 }
@@ -175,6 +183,7 @@ void ScriptedRuntime::set_volume_aside(const std::string& name, const std::strin
   volume.name = new_name;
   volume.labels.erase(kHandedOverLabel);
   volume.set_aside = why;
+  volume.record = {};
   volumes_.emplace(new_name, std::move(volume));
   report_volumes();
 }
@@ -189,6 +198,7 @@ void ScriptedRuntime::report_volumes() {
   for (const auto& [name, volume] : volumes_) {
     const auto move = VolumeMoveId::parse(label_value(volume.labels, kHandedOverLabel));
     all.push_back(summary_of(volume, move.value_or(VolumeMoveId())));
+    all.back().stamp = number_of(volume, kStampLabel);
   }
   if (const auto on_change = on_volumes_) on_change(std::move(all));
 }

@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "core/base/amount.h"
+#include "core/base/text.h"
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
 #include "core/ports/images.h"
@@ -51,12 +53,21 @@ struct Script {
   std::map<std::pair<NodeId, NodeId>, PathState> paths;
   std::function<bool(NodeId, NodeId)> is_connected;  // both boards are on, and reach each other
   int64_t volume_count = 0;  // ever created; gives each one another time of creation
+  // Each opening gives a volume a new state. This has the state before, by the number of the new one. The
+  // invariants take it for the truth about descent, so they do not depend on the records.
+  std::vector<uint64_t> earlier_states = {0};
 };
 
 // The simulated disk keeps these as labels of a volume: its data, which is the number of containers
 // that have opened it, and VolumeSummary::handed_over.
 constexpr const char* kOpenedLabel = "opened";
 constexpr const char* kHandedOverLabel = "handed-over";
+constexpr const char* kStateLabel = "state";  // see Script::earlier_states
+constexpr const char* kStampLabel = "stamp";  // see VolumeSummary::stamp
+
+inline uint64_t number_of(const Volume& volume, const char* label) {
+  return parse_count(label_value(volume.labels, label)).value_or(0);
+}
 
 // A container has opened a bindable volume.
 struct VolumeOpening {
@@ -106,7 +117,7 @@ class ScriptedRuntime final : public ports::Runtime {
   // Volumes outlast a power loss. `on_change` is called at once, and after each change until the
   // next set_listener().
   void watch_volumes(std::function<void(std::vector<VolumeSummary>)> on_change);
-  // No effect if it exists.
+  // No effect if it exists. Without a record, it has new data.
   void create_volume(Volume volume);
   // Creates or replaces it, and keeps its time of creation.
   void put_volume(Volume volume);
@@ -172,7 +183,7 @@ class ScriptedRuntime final : public ports::Runtime {
   };
 
   void hold(ContainerState& state, bool holds);
-  void mount(ContainerState& state, const Mount& mount);
+  void mount(ContainerState& state, const Mount& mount, const CopyUser& user);
   void open_devices(TaskId task, ContainerState& state);
   void fence(TaskId task, ContainerState& state);
   void report_volumes();

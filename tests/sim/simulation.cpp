@@ -6,7 +6,7 @@
 #include "core/base/text.h"
 #include "core/model/restart_policy.h"
 #include "core/orchestrator/commands/volume_abandon.h"
-#include "core/orchestrator/volume_moves.h"
+#include "core/volumes/moves.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/channel_workload.h"
 #include "tests/sim/cluster.h"
@@ -45,7 +45,7 @@ bool runs_reboots(uint64_t seed) { return seed % 8 == 3 || seed % 16 == 9; }
 bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
 // All managers are lost at the end of the run, and a backup from the fault phase is restored.
-bool loses_managers(uint64_t seed) { return seed % 8 == 4; }
+bool loses_managers(uint64_t seed) { return seed == next_restore_seed(seed); }
 
 class Simulation {
  public:
@@ -74,7 +74,7 @@ class Simulation {
   void start_upgrade();
   void start_reboot();
   bool await_reboot();
-  void settle_a_dispute();
+  void follow_advice();
   std::string converge();
   std::string restore_after_disaster();
   std::string check_history();
@@ -269,7 +269,7 @@ orchestrator::Command promotion(const state::Tables& tables, const std::string& 
   const state::Draft draft(tables);
   for (const auto& copy : draft.copies_named(name)) {
     if (!orchestrator::is_on_node(draft, *copy, node)) continue;
-    for (const auto& other : orchestrator::mounted_together(draft, copy)) {
+    for (const auto& other : volumes::mounted_together(draft, copy)) {
       if (other->is_host_path())
         return orchestrator::AbandonVolume{other->name, other->node_id.to_string()};
     }
@@ -277,13 +277,21 @@ orchestrator::Command promotion(const state::Tables& tables, const std::string& 
   return orchestrator::PromoteVolume{name, node};
 }
 
-// After a restore, two boards may claim a volume. The operator follows the advice of the pending task.
-void Simulation::settle_a_dispute() {
+// After a restore, two boards may claim a volume, or a newer image may have opened it.
+// The operator follows the advice of the pending task.
+void Simulation::follow_advice() {
   Board* const manager = cluster_.leader();
   if (manager == nullptr || manager->node()->membership().restored_at == WallTime{}) return;
   for (const auto& [id, task] : manager->node()->tables()->rows<Task>()) {
     const auto words = split_nonempty(*task->status.advice, ' ');
-    if (!state::needs_node(*task) || words.size() != 6) continue;
+    if (state::needs_node(*task) && task->status.err.find("another image") != std::string::npos) {
+      const auto service = manager->node()->tables()->service(task->service_id);
+      if (!service || service->spec.task->force_update != task->spec->force_update) continue;
+      orchestrator::UpdateService update{service->id, service->meta.version, service->spec};
+      ++update.spec.task.own().force_update;
+      return manager->command(std::move(update), [](const auto&) {});
+    }
+    if (!state::needs_node(*task) || words.size() != 6 || words[1] != "volume") continue;
     // The words are "edgeswarm volume abandon|promote NAME --node NODE".
     const std::string name(words[3]);
     const std::string node(words[5]);
@@ -308,7 +316,7 @@ std::string Simulation::converge() {
   while (cluster_.violation().empty()) {
     cluster_.run(kConvergenceCheckInterval);
     cluster_.readmit();
-    settle_a_dispute();
+    follow_advice();
     if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading() &&
         !releases_.is_busy())
       break;

@@ -39,6 +39,12 @@ struct SimulationResult {
   std::deque<std::string> trace;
 };
 
+// Every eighth seed ends with the restore of a backup. Returns the first such seed from `seed` on.
+constexpr uint64_t kRestoreSeedInterval = 8;
+constexpr uint64_t next_restore_seed(uint64_t seed) {
+  return (seed + 3) / kRestoreSeedInterval * kRestoreSeedInterval + 4;
+}
+
 // Deterministic: the same plan gives the same result on every machine.
 SimulationResult run_simulation(const SimulationPlan& plan);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/stack.h"
+#include "tests/sim/copy_invariants.h"
 
 namespace es::sim {
 
@@ -20,6 +21,14 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   if (tables != nullptr && board.node()->leads() && !events.empty()) {
     for (const auto& [id, copy] : tables->rows<VolumeCopy>()) {
       const Board* owner = owners_[copy->node_id];
+      if (tables->cluster()->restored_at != WallTime{} && owner != nullptr) {
+        const auto node = tables->node(copy->node_id);
+        const bool is_given_up = copy->state == CopyState::kAbandoned && !copy->set_aside->verdict;
+        if (is_given_up)
+          reachable_.erase(copy->created_at);
+        else if (node && !node->is_unconfirmed && copy->exists() && !copy->is_old_copy())
+          reachable_[copy->created_at] = owner;
+      }
       if (copy->state != CopyState::kAbandoned || owner == nullptr) continue;
       const auto volume = owner->runtime().volumes().find(copy->name);
       if (volume != owner->runtime().volumes().end()) abandoned_.insert(volume->second.created_at);
@@ -34,6 +43,11 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
         return use.first.second == copy->before->name &&
                use.second.board == owners_[copy->before->node_id];
       });
+    }
+    if (copy != nullptr && tables != nullptr && board.node()->leads()) {
+      const state::Draft draft(*tables);
+      if (const Status sound = check_copies(draft, copy->object().name); !sound.ok())
+        return sound.error().message;
     }
     if (copy != nullptr && copy->after) {
       // A manager that boots applies old changes again, which do not bind the directory anew.
@@ -122,6 +136,24 @@ std::string VolumeInvariants::check_failover(const state::Tables& tables, const 
   return {};
 }
 
+std::string VolumeInvariants::check_descent(const Board& board,
+                                            const VolumeOpening& opening) const {
+  const std::vector<uint64_t>& earlier = board.runtime().script().earlier_states;
+  const uint64_t opened = earlier[number_of(opening.volume, kStateLabel)];
+  if (opened == 0 || opening.slot.empty()) return {};
+  for (const auto& [created_at, other] : reachable_) {
+    for (const auto& [name, volume] : other->runtime().volumes()) {
+      const std::string& original = volume.set_aside ? volume.set_aside->original_name : name;
+      if (other == &board || volume.created_at != created_at || original != opening.volume.name)
+        continue;
+      uint64_t state = earlier[number_of(volume, kStateLabel)];
+      while (state > opened) state = earlier[state];
+      if (state == opened) return "although " + other->name() + " has a descendant of it";
+    }
+  }
+  return {};
+}
+
 std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpening& opening) {
   const std::string& slot = opening.slot;
   const bool may_overlap = start_first_.contains(slot.substr(0, slot.rfind('.')));
@@ -141,6 +173,7 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
                one.second.board == &board && !opening.volume.set_aside;
       }))
     return "although another board has taken it over";
+  if (std::string violation = check_descent(board, opening); !violation.empty()) return violation;
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
   if (slot.empty() || abandoned_.contains(opening.volume.created_at)) return {};

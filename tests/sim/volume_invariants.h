@@ -2,6 +2,8 @@
 // VolumeInvariants: a slot never leaves its data, and never has two containers that write to it.
 // A move takes all data along, and nothing writes to the old copy afterwards.
 // A failover has no two writers, and loses only a bounded time.
+// After a restore, no slot opens an ancestor of a copy that the cluster can reach, and none waits while one
+// of its copies is in use.
 // They are checked on the volumes that containers really open, not on the bindings in the tables.
 
 #include <map>
@@ -34,6 +36,7 @@ class VolumeInvariants {
   };
 
   std::string check_opening(const Board& board, const VolumeOpening& opening);
+  std::string check_descent(const Board& board, const VolumeOpening& opening) const;
   // `old`: a copy that a committed change has abandoned after a move.
   std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
@@ -44,6 +47,8 @@ class VolumeInvariants {
   std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
   std::set<WallTime> abandoned_;
+  // The copies that the restored cluster knows of, and that no user has given up, with their boards.
+  std::map<WallTime, const Board*> reachable_;
   // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
   // The value is the log index of the last change before that.
   std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;

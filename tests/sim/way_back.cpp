@@ -75,7 +75,7 @@ class WayBack {
  private:
   Releases releases() const {
     if (cluster_.tables() == nullptr) return {};
-    return orchestrator::releases_of(state::Draft(*cluster_.tables()), kLedgerStack);
+    return state::releases_of(state::Draft(*cluster_.tables()), kLedgerStack);
   }
 
   bool reaches(uint64_t number, std::optional<ReleasePhase> phase) {

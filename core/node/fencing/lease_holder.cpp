@@ -100,16 +100,26 @@ void LeaseHolder::request(Step& step, const Lease& lease, const VolumeSummary* l
   step.send(assigned.node, addresses_.mirror_address(assigned.node), std::move(query));
 }
 
-// The runtime's fence would kill the tasks, too, but only this gives them a reason.
+// The tasks get their stop signal shortly before the end, and are killed at the end. The runtime's fence
+// would kill them, too, but only this gives them a reason.
 void LeaseHolder::expire(Step& step, Lease& lease) {
-  const bool has_expired = lease.expires_at && step.now >= *lease.expires_at;
-  if (std::exchange(lease.has_expired, has_expired) || !has_expired) return;
+  const Instant end = lease.expires_at.value_or(kNever);
+  const bool is_ending = lease.expires_at && step.now + kLeaseStopTime >= end;
+  const bool has_expired = step.now >= end;
+  const bool stops = !std::exchange(lease.is_ending, is_ending) && is_ending && !has_expired;
+  const bool kills = !std::exchange(lease.has_expired, has_expired) && has_expired;
   const std::string& name = lease.assigned.name;
-  step.log("volumes").error("the lease has expired, so another node may take the volume over",
-                            {{"volume", name}, {"node", lease.assigned.node}});
+  if (kills)
+    step.log("volumes").error("the lease has expired, so another node may take the volume over",
+                              {{"volume", name}, {"node", lease.assigned.node}});
+  if (!stops && !kills) return;
+  const std::string reason = "its node has lost the lease of volume " + name;
   for (const auto& [id, local] : agent_.tasks()) {
-    if (std::ranges::count(local.volumes, name) > 0)
-      agent_.evict(id, "its node has lost the lease of volume " + name);
+    if (std::ranges::count(local.volumes, name) == 0) continue;
+    if (kills)
+      agent_.evict(id, reason);
+    else
+      agent_.stop_for_restart(id, reason);
   }
 }
 
@@ -159,8 +169,9 @@ void LeaseHolder::advance(Step& step, bool is_daemon_stopping, std::vector<Lease
       lease.expires_at = earlier(*lease.expires_at, step.now);
     expire(step, lease);
     deadlines[name] = lease.expires_at;
-    if (!lease.expires_at || lease.has_expired || is_unchecked) closed.insert(name);
-    for (const Instant at : {withdraw_at, lease.expires_at.value_or(kNever)}) {
+    if (!lease.expires_at || lease.is_ending || is_unchecked) closed.insert(name);
+    const Instant stop_at = lease.expires_at ? *lease.expires_at - kLeaseStopTime : kNever;
+    for (const Instant at : {withdraw_at, stop_at, lease.expires_at.value_or(kNever)}) {
       if (at > step.now) deadline_ = earlier(deadline_, at);
     }
   }

@@ -40,6 +40,7 @@ class LeaseHolder {
     Instant renewed_at;  // of the last request that was granted, or else when asking began
     bool is_promised = false;
     bool is_withdrawn = false;  // for the rest of this epoch
+    bool is_ending = false;     // Its tasks have got their stop signal.
     bool has_expired = false;
     std::optional<Instant> expires_at = {};  // not set until this daemon has had a grant
   };

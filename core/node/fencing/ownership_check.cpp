@@ -48,6 +48,7 @@ void OwnershipCheck::receive(Step& step, NodeId from, const wire::OwnershipQuery
       const auto found = std::ranges::find(listed->mirrors, mirror.id, &MirrorSummary::id);
       reply.mirrors.push_back(found != listed->mirrors.end() ? *found
                                                              : MirrorSummary{mirror.id, {}});
+      reply.mirrors.back().record = {};
     }
   }
   if (reply != wire::OwnershipReply()) step.send(from, {}, std::move(reply));

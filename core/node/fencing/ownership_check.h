@@ -43,6 +43,7 @@ class OwnershipCheck {
   void advance(Step& step);
   Instant next_deadline() const { return next_query_; }
 
+  const std::vector<wire::KnownMirror>& known_mirrors() const { return known_.mirrors; }
   // Where the node of one of this node's mirrors is, also just after a boot; may be empty.
   SocketAddress mirror_address(NodeId node) const;
 

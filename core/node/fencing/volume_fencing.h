@@ -1,8 +1,10 @@
 #pragma once
-// VolumeFencing: connects the parts of a node that keep a volume from having two writers.
+// VolumeFencing: connects the parts of a node that keep a volume from having two writers, and its mirror from
+// getting worse data than it has.
 
 #include "core/node/fencing/lease_granter.h"
 #include "core/node/fencing/lease_holder.h"
+#include "core/node/fencing/mirror_hold.h"
 #include "core/node/fencing/ownership_check.h"
 
 namespace es::node {
@@ -15,13 +17,15 @@ class VolumeFencing {
       : agent_(agent),
         ownership_(membership, writes, gossip, agent, manager),
         holder_(writes, agent, ownership_),
-        granter_(writes, agent) {}
+        granter_(writes, agent),
+        hold_(writes, agent) {}
 
   // Call this once, after the agent was restored.
   void start(Instant now, const ports::Loaded& loaded) {
     ownership_.start(now, loaded);
     holder_.start(now, loaded);
     granter_.start(now, loaded);
+    hold_.start(now, loaded, ownership_.known_mirrors());
   }
   void receive(Step& step, NodeId from, const wire::OwnershipQuery& query) {
     ownership_.receive(step, from, query);
@@ -37,6 +41,7 @@ class VolumeFencing {
   void advance(Step& step) {
     std::vector<LeaseReport> reports;
     ownership_.advance(step);
+    hold_.advance(step);
     faults_due_ = agent_.volumes().apply_faults(step.now, agent_.disk_fault());
     holder_.advance(step, is_daemon_stopping_, reports);
     granter_.advance(step, is_daemon_stopping_, reports);
@@ -44,7 +49,7 @@ class VolumeFencing {
   }
   Instant next_deadline() const {
     return std::min({ownership_.next_deadline(), holder_.next_deadline(), granter_.next_deadline(),
-                     faults_due_});
+                     hold_.next_deadline(), faults_due_});
   }
 
   bool needs_lease(const std::string& volume) const { return holder_.has_promised(volume); }
@@ -56,6 +61,7 @@ class VolumeFencing {
   OwnershipCheck ownership_;
   LeaseHolder holder_;
   LeaseGranter granter_;
+  MirrorHold hold_;
   Instant faults_due_ = kNever;
   bool is_daemon_stopping_ = false;
 };

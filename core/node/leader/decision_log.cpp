@@ -209,7 +209,12 @@ struct DraftDescriber {
         line("volume bound", copy.promoted_from.empty() ? "a task mounts it"
                              : copy.failed_over ? "failover from " + copy.failed_over->hostname
                                                 : "mirror promoted");
-      if (copy.state == CopyState::kAbandoned)
+      if (const auto verdict = copy.set_aside ? copy.set_aside->verdict : std::nullopt;
+          verdict && copy.state == CopyState::kAbandoned)
+        line("volume set aside", "another copy is used since the restore; this one is " +
+                                     std::string(to_string(verdict->kinship)) + ", by the rule " +
+                                     std::string(to_string(verdict->rule)));
+      else if (copy.state == CopyState::kAbandoned)
         line("volume abandoned", altered.before && altered.before->stops_tasks() ? "it has moved"
                                  : has_failed_over(copy)                         ? "failover"
                                                          : kRequestedByClient);

@@ -10,8 +10,8 @@
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
-#include "core/orchestrator/volume_failover.h"
-#include "core/orchestrator/volume_inventory.h"
+#include "core/volumes/failover.h"
+#include "core/volumes/inventory.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -150,11 +150,11 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       draft.put(std::move(observed));
     }
     if (report.inventory) {
-      orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
-      orchestrator::record_mirrors(draft, from, *report.inventory);
-      orchestrator::record_leases(draft, from, report.inventory->leases);
+      volumes::record_inventory(draft, from, report.inventory->volumes, step.prng);
+      volumes::record_mirrors(draft, from, *report.inventory);
+      volumes::record_leases(draft, from, report.inventory->leases);
       liveness_.record_inventory(step.now, from, *report.inventory);
-      orchestrator::record_host_paths(draft, from, report.inventory->paths);
+      volumes::record_host_paths(draft, from, report.inventory->paths);
     }
     if (report.images) orchestrator::record_images(draft, from, report.images->images, step.wall);
     if (report.devices) orchestrator::record_devices(draft, from, *report.devices);

@@ -53,6 +53,15 @@ void RestoreProtocol::receive(Step& step, NodeId from, const wire::ClusterRestor
 wire::SurvivorReport RestoreProtocol::report() const {
   wire::SurvivorReport report;
   report.inventory = agent_.volumes().listed().value_or(wire::VolumeInventory());
+  report.directories = directories_.all();
+  size_t user_bytes = 0;
+  const auto limit = [&](std::vector<CopyUser>& users) {
+    for (const CopyUser& user : users) user_bytes += wire::encoded_size(user);
+    if (user_bytes > wire::kMaxSurvivingUserBytes) users.clear();
+  };
+  for (VolumeSummary& volume : report.inventory.volumes) limit(volume.record.users);
+  for (wire::DirectoryRecord& directory : report.directories) limit(directory.users);
+  for (MirrorSummary& mirror : report.inventory.mirrors) limit(mirror.record.users);
   size_t bytes = 0;
   for (const auto& [id, local] : agent_.tasks()) {
     Task task = local.task;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/node/membership/peer_discovery.h"
+#include "core/node/restore/directory_records.h"
 
 namespace es::node {
 
@@ -33,14 +34,17 @@ constexpr Duration kVolumeListTimeout = seconds(10);
 class RestoreProtocol {
  public:
   // The referenced objects must outlive this one.
-  RestoreProtocol(LocalMembership& membership, const WriteQueue& writes, const agent::Agent& agent,
+  RestoreProtocol(LocalMembership& membership, WriteQueue& writes, const agent::Agent& agent,
                   AgentSession& session, Manager& manager, PeerDiscovery& discovery)
       : membership_(membership),
         writes_(writes),
         agent_(agent),
         session_(session),
         manager_(manager),
-        discovery_(discovery) {}
+        discovery_(discovery),
+        directories_(writes, agent) {}
+
+  DirectoryRecords& directories() { return directories_; }
 
   // `is_trusted`: this node accepts the sender as a manager. `relay`: the way of the message.
   void receive(Step& step, NodeId from, const wire::ClusterRestored& notice, bool is_trusted,
@@ -65,6 +69,7 @@ class RestoreProtocol {
   AgentSession& session_;
   Manager& manager_;
   PeerDiscovery& discovery_;
+  DirectoryRecords directories_;
   std::optional<Instant> next_search_;  // empty: no search has begun
   Backoff backoff_{kMinRestoreSearchBackoff, kMaxRestoreSearchBackoff};
   Backoff late_backoff_{kMaxRestoreSearchBackoff, kMaxLateSearchBackoff};

@@ -67,10 +67,12 @@ Result<ports::Batch> restored_manager_batch(state::Tables tables, es::Node self,
   for (const NodeId id : tables.managers()) add_removed(membership.former_managers, id);
   state::Draft draft(tables);
   const state::Ref<es::Node> manager = replace_managers(draft, std::move(self), restored_at);
-  // How far a move has come since is unknown. If its target has the volume, that is a dispute.
+  // How far a move has come since is unknown. If its target has the volume, their records decide.
   for (const state::Ref<VolumeCopy>& known : draft.all<VolumeCopy>()) {
     VolumeCopy copy = *known;
     copy.move.reset();
+    copy.is_provisional = copy.state == CopyState::kBound;
+    for (VolumeMirror& mirror : copy.mirrors) mirror.lineage = {};
     draft.put(std::move(copy));
   }
   for (std::vector<state::Action>& actions : state::split(draft.take_actions())) {

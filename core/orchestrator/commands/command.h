@@ -208,16 +208,18 @@ struct RunJob {
   bool operator==(const RunJob&) const = default;
 };
 
-// During or after a restore: the volume on node `to`, which has the backup's data, takes the place of that on
+// The volume on node `to`, which has the backup's data, takes the place of that on
 // `from`. Errors: kNotFound until `to` has reported it; kConflict if the data is no longer needed.
 struct RestoreVolume {
   std::string name;
   NodeId from;
   NodeId to;
+  bool is_requested = false;  // `volume restore` has asked for it, because `from` is lost
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &RestoreVolume::name), field(2, "From", &RestoreVolume::from),
-                 field(3, "To", &RestoreVolume::to));
+                 field(3, "To", &RestoreVolume::to),
+                 field(4, "Requested", &RestoreVolume::is_requested, since(13)));
   bool operator==(const RestoreVolume&) const = default;
 };
 

@@ -26,11 +26,11 @@
 #include "core/orchestrator/releases/trial.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
-#include "core/orchestrator/volume_groups.h"
 #include "core/state/affinity.h"
 #include "core/state/bounds.h"
 #include "core/state/draft.h"
 #include "core/state/growth.h"
+#include "core/volumes/groups.h"
 #include "core/wire/codec.h"
 
 namespace es::orchestrator {
@@ -181,7 +181,7 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   ES_TRY(const size_t bytes, checked_size(service));
   ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
   CommandResult result{service.id.to_string(), warnings_about(service.spec, draft)};
-  std::ranges::move(mirror_warnings(service.spec), std::back_inserter(result.warnings));
+  std::ranges::move(volumes::mirror_warnings(service.spec), std::back_inserter(result.warnings));
   apply_mirror_labels(draft, nullptr, service);
   mark_superseded_images(draft, service, service);
   draft.put(std::move(service));
@@ -245,7 +245,7 @@ Result<CommandResult> change_service(const Service& before, const ServiceSpec& s
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{before.id.to_string(), warnings_about(after.spec, draft)};
   apply_mirror_labels(draft, &before, after);
-  std::ranges::move(mirror_warnings(spec), std::back_inserter(result.warnings));
+  std::ranges::move(volumes::mirror_warnings(spec), std::back_inserter(result.warnings));
   mark_superseded_images(draft, before, after);
   draft.put_update(std::move(after));
   return result;

@@ -4,8 +4,9 @@
 
 #include "core/base/utf8.h"
 #include "core/model/abandon_advice.h"
-#include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/moves.h"
+#include "core/volumes/rivals.h"
 
 namespace es::orchestrator {
 namespace {
@@ -76,9 +77,12 @@ Result<Copies> copies_to_abandon(const AbandonVolume& command, const state::Draf
 void add_rest_of_group(const state::Draft& draft, const state::Ref<VolumeCopy>& copy,
                        Copies& copies, std::vector<std::string>& warnings) {
   if (copy->is_host_path()) return;
-  for (const state::Ref<VolumeCopy>& other : mounted_together(draft, copy)) {
+  for (const state::Ref<VolumeCopy>& other : volumes::mounted_together(draft, copy)) {
     if (other->id == copy->id) continue;
-    if (!copy->group.empty() && other->group == copy->group) {
+    if (volumes::split_brain_rival(draft, *copy) && volumes::split_brain_rival(draft, *other)) {
+      copies.push_back(other);
+      warnings.push_back(other->title() + " is abandoned, too: a task mounts both");
+    } else if (!copy->group.empty() && other->group == copy->group) {
       copies.push_back(other);
       warnings.push_back(other->title() + " is abandoned, too: the two are mirrored together");
     } else if (warnings.size() < kMaxVolumesNamed) {
@@ -93,6 +97,23 @@ std::string left_behind_warning(const state::Draft& draft, const VolumeCopy& cop
   return "its tasks also need " + copy.title() + ", which stays on " +
          state::hostname_of(draft, copy) +
          "; to start without that data, run `edgeswarm volume abandon " + copy.name + "`";
+}
+
+Status check_not_in_use(const AbandonVolume& command, const state::Draft& draft,
+                        const state::Liveness& liveness) {
+  // The command itself reports a wrong name.
+  for (const state::Ref<VolumeCopy>& copy :
+       copies_to_abandon(command, draft, liveness).value_or({})) {
+    if (liveness.of(copy->node_id) != NodeState::kReady || copy->is_absent()) continue;
+    for (const state::Ref<Task>& task : state::tasks_using(draft, *copy)) {
+      if (task->desired_state > TaskState::kComplete || !container_runs(task->status)) continue;
+      return precondition(
+          "service " + task->service_name + " runs with " + copy->title() + " on " +
+          state::hostname_of(draft, *copy) +
+          ", and would start again without that data; if you want that, add --force");
+    }
+  }
+  return {};
 }
 
 Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
@@ -110,7 +131,14 @@ Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft&
     }
   }
   for (const state::Ref<VolumeCopy>& copy : copies) {
-    abandon_copy(draft, *copy, {SetAsideReason::kAbandoned, copy->name});
+    const state::Ref<VolumeCopy> chosen = volumes::split_brain_rival(draft, *copy);
+    volumes::abandon_copy(draft, *copy, {SetAsideReason::kAbandoned, copy->name});
+    // The user has chosen the other copy, so no third one may displace it.
+    if (chosen && !volumes::split_brain_rival(draft, *chosen)) {
+      VolumeCopy kept = *chosen;
+      kept.is_provisional = false;
+      draft.put(std::move(kept));
+    }
     warn_about_abandonment(draft, liveness, *copy, result.warnings);
     if (copy->is_mirrored()) {
       result.warnings.push_back(

@@ -12,6 +12,10 @@ namespace es::orchestrator {
 Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness);
 
+// Errors: kPrecondition if the command would give up a copy whose node is ready, and whose task runs.
+Status check_not_in_use(const AbandonVolume& command, const state::Draft& draft,
+                        const state::Liveness& liveness);
+
 // Returns the warning for a copy that stays bound while another volume of its tasks does not.
 std::string left_behind_warning(const state::Draft& draft, const VolumeCopy& copy);
 

@@ -10,13 +10,15 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/releases/history.h"
-#include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/moves.h"
+#include "core/volumes/rivals.h"
 
 namespace es::orchestrator {
 namespace {
 
 using state::Ref;
+using volumes::VolumeCopies;
 
 // The bound copies; if there are none, the unbound ones.
 Result<VolumeCopies> current_copies(const state::Draft& draft, const std::string& name) {
@@ -86,8 +88,9 @@ Labels changed_mirror_labels(const Labels& before, const Labels& after, bool is_
   return changed;
 }
 
-// Its card may be full or read-only, or no node may be able to run its tasks.
+// Its card may be full or read-only, no node may be able to run its tasks, or a power cut may have torn it.
 bool cannot_move(const VolumeCopy& copy, const Node& owner) {
+  if (std::ranges::any_of(copy.mirrors, &VolumeMirror::is_held)) return true;
   return !copy.move && (copy.is_absent() || !copy.move_error.empty() ||
                         owner.spec.availability == NodeAvailability::kDrain);
 }
@@ -114,6 +117,9 @@ Result<VolumeCopy> with_replacement(const state::Draft& draft, const std::string
   }
   VolumeCopy copy = *known;
   copy.replacement = replacement;
+  copy.barred_versions.clear();
+  if (!draft.cluster()->is_restoring && !volumes::split_brain_rival(draft, copy))
+    copy.is_provisional = false;
   return copy;
 }
 
@@ -126,7 +132,8 @@ Result<CommandResult> start_replacements(state::Draft& draft, const Labels& repl
   }
   std::set<std::string> others;
   for (const VolumeCopy& copy : copies) {
-    for (const Ref<VolumeCopy>& other : mounted_together(draft, draft.find<VolumeCopy>(copy.id))) {
+    for (const Ref<VolumeCopy>& other :
+         volumes::mounted_together(draft, draft.find<VolumeCopy>(copy.id))) {
       if (!other->has_options && !replacements.contains(other->name)) others.insert(other->name);
     }
     draft.put(copy);
@@ -169,21 +176,23 @@ Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft
     const bool is_drained = target->spec.availability == NodeAvailability::kDrain;
     result.warnings.push_back("volume " + copy->name + (copy->move ? " stays on " : " is on ") +
                               target->description.hostname + (copy->move ? "" : " already"));
-    abort_move(draft, copy->move ? copies_of_move(draft, *copy) : VolumeCopies{copy},
-               is_drained ? "its move was cancelled" : "");
+    volumes::abort_move(draft,
+                        copy->move ? volumes::copies_of_move(draft, *copy) : VolumeCopies{copy},
+                        is_drained ? "its move was cancelled" : "");
     return result;
   }
-  const VolumeCopies copies = mounted_together(draft, copy);
-  ES_CHECK(check_movable(draft, context.liveness, copies));
-  const OwnerCheck owners(draft, context.liveness, copies);
-  if (const std::string fault = why_not_owner(draft, context.liveness, copies, owners, *target);
+  const VolumeCopies copies = volumes::mounted_together(draft, copy);
+  ES_CHECK(volumes::check_movable(draft, context.liveness, copies));
+  const volumes::OwnerCheck owners(draft, context.liveness, copies);
+  if (const std::string fault =
+          volumes::why_not_owner(draft, context.liveness, copies, owners, *target);
       !fault.empty()) {
     return precondition("volume " + copy->name + " cannot move to " + target->description.hostname +
                         ", which " + fault + "; change that first, or choose another node");
   }
   for (size_t i = 1; i < copies.size(); ++i)
     result.warnings.push_back("volume " + copies[i]->name + " moves, too: a task mounts both");
-  start_move(draft, copies, target->id, false, context.prng);
+  volumes::start_move(draft, copies, target->id, false, context.prng);
   return result;
 }
 
@@ -193,7 +202,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
   const auto refuse = [&](const std::string& why) {
     return precondition("volume " + copy->name + " " + why);
   };
-  ES_CHECK(check_no_host_path(mounted_together(draft, copy)));
+  ES_CHECK(volumes::check_no_host_path(volumes::mounted_together(draft, copy)));
   const Ref<Node> owner = draft.node(copy->node_id);
   const bool is_movable = owner && context.liveness.of(owner->id) == NodeState::kReady &&
                           copy->exists() && !cannot_move(*copy, *owner);
@@ -230,10 +239,10 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       (mirror->age_at_loss ? " before its node was lost" : " since its last pass"));
   warn_about_abandonment(draft, context.liveness, *copy, result.warnings);
   if (const std::string fault =
-          OwnerCheck(draft, context.liveness, {copy}).why_ineligible(mirror->node_id);
+          volumes::OwnerCheck(draft, context.liveness, {copy}).why_ineligible(mirror->node_id);
       !fault.empty())
     result.warnings.push_back(holder + " " + fault + "; tasks wait until you change that");
-  for (const Ref<VolumeCopy>& other : mounted_together(draft, copy)) {
+  for (const Ref<VolumeCopy>& other : volumes::mounted_together(draft, copy)) {
     const VolumeMirror* const beside = other->mirror_on(mirror->node_id);
     if (other->id == copy->id) continue;
     if (beside == nullptr || !beside->is_complete ||
@@ -242,10 +251,11 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       continue;
     }
     result.warnings.push_back("volume " + other->name + " is promoted, too: a task mounts both");
-    promote_mirror(draft, *other, with_digest(*beside, context.liveness), context.wall,
-                   context.prng);
+    volumes::promote_mirror(draft, *other, with_digest(*beside, context.liveness), context.wall,
+                            context.prng);
   }
-  promote_mirror(draft, *copy, with_digest(*mirror, context.liveness), context.wall, context.prng);
+  volumes::promote_mirror(draft, *copy, with_digest(*mirror, context.liveness), context.wall,
+                          context.prng);
   return result;
 }
 
@@ -268,7 +278,7 @@ Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& d
   if (command.accepts_loss && command.labels.empty()) {
     // Only the first volume of a group has the stamp that shows the loss.
     for (const Ref<VolumeCopy>& named : std::exchange(copies, {})) {
-      for (const Ref<VolumeCopy>& member : mounted_together(draft, named)) {
+      for (const Ref<VolumeCopy>& member : volumes::mounted_together(draft, named)) {
         if (member->fault == DiskFault::kLostWrites) copies.push_back(member);
       }
     }
@@ -336,9 +346,9 @@ void apply_mirror_labels(state::Draft& draft, const Service* before, const Servi
 
 void retry_drain(state::Draft& draft, NodeId node, const CommandContext& context) {
   for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
-    if (!copy->move && !copy->move_error.empty()) abort_move(draft, {copy}, {});
+    if (!copy->move && !copy->move_error.empty()) volumes::abort_move(draft, {copy}, {});
   }
-  start_drain(draft, context.liveness, node, context.prng);
+  volumes::start_drain(draft, context.liveness, node, context.prng);
 }
 
 }  // namespace es::orchestrator

@@ -17,13 +17,6 @@ bool is_deployed(const state::Draft& draft, const ServiceSpec& spec) {
 
 }  // namespace
 
-Releases releases_of(const state::Draft& draft, const std::string& stack) {
-  Releases releases = draft.all<StackRelease>();
-  std::erase_if(releases, [&](const auto& one) { return one->stack != stack; });
-  std::ranges::sort(releases, {}, [](const auto& one) { return one->number; });
-  return releases;
-}
-
 void remove_releases(state::Draft& draft, const std::string& stack) {
   for (const ReleaseRef& release : releases_of(draft, stack))
     draft.remove<StackRelease>(release->id);
@@ -82,16 +75,6 @@ ReleaseRef running_release(const state::Draft& draft, const Releases& releases) 
     }
   }
   return nullptr;
-}
-
-bool has_spec_from_rollback(const state::Draft& draft, const Service& service) {
-  if (service.update_status && service.update_status->state >= UpdateState::kRollbackStarted)
-    return true;
-  const Releases releases = releases_of(draft, label_value(service.spec.labels, kStackLabel));
-  if (releases.empty()) return false;
-  const StackRelease& newest = *releases.back();
-  return newest.phase == ReleasePhase::kRollingBack ||
-         (newest.restored_number != 0 && has_version(newest, service.spec));
 }
 
 std::vector<std::string> missing_parts(const state::Draft& draft, const StackRelease& release) {

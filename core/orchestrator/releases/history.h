@@ -1,11 +1,10 @@
 #pragma once
 // The last releases of each stack, and what they say about each other.
 
-#include "core/state/draft.h"
+#include "core/state/releases.h"
 
 namespace es::orchestrator {
 
-Releases releases_of(const state::Draft& draft, const std::string& stack);
 void remove_releases(state::Draft& draft, const std::string& stack);
 
 // Returns the newest release of each stack, by the name of the stack.
@@ -22,9 +21,6 @@ ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases, 
 
 // Returns the newest release that has succeeded, or whose new version a service has; null if none.
 ReleaseRef running_release(const state::Draft& draft, const Releases& releases);
-
-// Returns true if the service has got its specification from a rollback of any kind.
-bool has_spec_from_rollback(const state::Draft& draft, const Service& service);
 
 // Names the loaded images, secrets, configs and networks that the cluster no longer has.
 std::vector<std::string> missing_parts(const state::Draft& draft, const StackRelease& release);

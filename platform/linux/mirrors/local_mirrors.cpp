@@ -97,7 +97,8 @@ std::vector<MirrorSummary> LocalMirrors::list() const {
       summaries.push_back({id, state->origin.volume.name, state->is_complete(),
                            state->is_complete() ? state->copied_at.age() : std::nullopt,
                            state->origin.volume.created_at, state->stamp.number, state->digest,
-                           state->is_complete() ? state->damage : std::nullopt, slot.lacks_room});
+                           state->is_complete() ? state->damage : std::nullopt, slot.lacks_room,
+                           state->record()});
   }
   return summaries;
 }

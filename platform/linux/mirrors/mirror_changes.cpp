@@ -28,10 +28,13 @@ Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
   if (!state && store.find(change.name).ok()) return {};
   if (!state || !state->is_complete()) return not_found("this node has no complete mirror of it");
   Volume volume = state->origin.volume;
-  if (change.kind == Kind::kPromote)
+  if (change.kind == Kind::kPromote) {
     volume.created_at = change.created_at;
-  else
+    volume.record = state->record();
+  } else {
     volume.set_aside = SetAside{SetAsideReason::kFormerMirror, volume.name, change.damage};
+    volume.record = {};
+  }
   volume.name = change.name;
   return store.move_in(mirror.path(), volume);
 }
@@ -82,6 +85,8 @@ Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mi
     ES_CHECK(store.remove(change.name));
     return {};
   }
+  if (change.kind == Kind::kRecord)
+    return store.complete_record(change.name, change.created_at, change.record);
   if (change.kind == Kind::kTakeBack) return store.set_handed_over(change.name, {});
   return change.kind == Kind::kDemote ? demote(store, mirror, change.name)
                                       : promote(store, mirror, change);

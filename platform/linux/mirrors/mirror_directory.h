@@ -43,6 +43,11 @@ struct MirrorState {
   std::optional<MirrorDamage> damage = {};
 
   bool is_complete() const { return !generation.empty(); }
+  CopyRecord record() const {
+    CopyRecord own = origin.volume.record;
+    own.lineage = snapshot_of(own.lineage, stamp.number);
+    return own;
+  }
   static std::string new_generation();
 
   static constexpr auto kFields = field_list(

@@ -96,6 +96,7 @@ void OutgoingPasses::start(const ports::MirrorPass& request) {
   const auto done = [this, group](Status status) {
     for (const auto& pass : group) end(*pass, status);
     drop_unused_indexes();
+    ports_.volumes.refresh_stamp(group.front()->request.volume);
     // If its disk is gone, the node must know before the mirror becomes too old for a failover.
     if (!status.ok()) ports_.volumes.poll_disk();
     if (!status.ok() && status.error().code == Errc::kIo)

@@ -99,6 +99,7 @@ class PassReceiver {
     static const uint64_t incarnation = static_cast<uint64_t>(os::steady_now().ns) | 1;
     MirrorState state = mirror.state;
     state.origin.volume.labels.clear();
+    state.origin.volume.record = {};
     state.copied_at = {};
     return stream_.send({.kind = Record::kHello,
                          .target = volumes::merge_record_version(mirror.directory.path()),

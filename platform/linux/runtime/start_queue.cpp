@@ -83,7 +83,7 @@ void StartQueue::attach_volumes(ports::ContainerConfig config) {
         held->mounts = std::move(mounts).value();
         add(std::move(*held));
       },
-      std::move(contents));
+      std::move(contents), held->copy_user);
 }
 
 // Delivers the failures of earlier calls, then starts waiting containers.

@@ -71,9 +71,12 @@ void LocalVolumes::list(Done<std::vector<Volume>> done) {
 }
 
 void LocalVolumes::find(std::string name, Done<Volume> done) {
-  disk_.start<Volume>(
-      [this, name = std::move(name)](const loop::Job&) { return store_.find(name); },
-      std::move(done));
+  const auto work = [this, name = std::move(name)](const loop::Job&) -> Result<Volume> {
+    ES_TRY(Volume volume, store_.find(name));
+    volume.record.lineage = with_stamp(volume.record.lineage, read_stamp(directory_of(name)));
+    return volume;
+  };
+  disk_.start<Volume>(work, std::move(done));
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
@@ -96,17 +99,18 @@ Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names
 }
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-                          Done<std::vector<Mount>> done, StackContents contents) {
+                          Done<std::vector<Mount>> done, StackContents contents, CopyUser user) {
   uses_.erase(task);  // of an earlier container
   for (const Mount& mount : mounts) {
     if (mount.is_volume()) uses_[task].push_back(mount.source);
   }
   const bool has_named = std::ranges::any_of(mounts, is_named_volume);
   auto attach_each = [this, mounts = std::move(mounts), contents = std::move(contents),
+                      user = std::move(user),
                       rootfs = std::move(rootfs)]() -> Result<std::vector<Mount>> {
     std::vector<Mount> attached;
     for (const Mount& mount : mounts) {
-      Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs, contents) : mount;
+      Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs, contents, user) : mount;
       if (!one.ok()) return prefixed("volume " + mount.source + ": ", one.error());
       attached.push_back(std::move(one).value());
     }
@@ -182,6 +186,18 @@ void LocalVolumes::watch(Listener listener) {
   listener_ = std::move(listener);
   reported_.reset();
   start_scan();
+}
+
+void LocalVolumes::refresh_stamp(std::string name) {
+  const auto work = [this, name](const loop::Job&) -> Result<uint64_t> {
+    return read_stamp(directory_of(name));
+  };
+  disk_.start<uint64_t>(work, [this, name = std::move(name)](const Result<uint64_t>& stamp) {
+    if (!stamp.ok() || !reported_ || !listener_) return;
+    const auto volume = std::ranges::find(*reported_, name, &VolumeSummary::name);
+    if (volume != reported_->end() && std::exchange(volume->stamp, *stamp) != *stamp)
+      listener_(*reported_);
+  });
 }
 
 void LocalVolumes::poll_disk() {

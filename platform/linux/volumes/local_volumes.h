@@ -38,7 +38,7 @@ class LocalVolumes final : public ports::Volumes {
   // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach(). Errors
   // of `done`: those of VolumeStore::attach() and loop::Jobs::start().
   void attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-              Done<std::vector<Mount>> done, StackContents contents = {});
+              Done<std::vector<Mount>> done, StackContents contents = {}, CopyUser user = {});
   // Records that an earlier daemon has attached these volumes to the task.
   void adopt(TaskId task, std::vector<std::string> names);
   // Call it when the task's container is gone. Removes its anonymous volumes, unless another one
@@ -56,6 +56,9 @@ class LocalVolumes final : public ports::Volumes {
   // Calls `listener` with all named or absent volumes: soon, and after each change, before the
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
+
+  // Reports the present stamp of the volume to the listener. Call this after a pass.
+  void refresh_stamp(std::string name);
 
   // Call this every 10 s. It lists the volumes again if one is absent, or if a disk that may hold
   // one has come or gone.

@@ -14,6 +14,7 @@
 #include "core/model/stack.h"
 #include "core/ports/volumes.h"
 #include "core/wire/codec.h"
+#include "platform/linux/crypto/random.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
@@ -114,6 +115,14 @@ Status make_data_directory(const std::string& directory) {
 
 Status save_volume(const std::string& directory, const Volume& volume) {
   return os::write_file_atomically(directory + "/volume", wire::encode(volume), 0600);
+}
+
+CopyRecord new_record() { return {{record_number(crypto::OsRandom().next())}}; }
+
+// Only a named volume can outlive its task, and so meet another copy of its data.
+CopyRecord opened_record(const Volume& volume, const CopyUser& user) {
+  if (volume.labels.contains(kAnonymousLabel)) return volume.record;
+  return opened_by(volume.record, user, crypto::OsRandom().next());
 }
 
 // The mounts of a stack carry its definition of the volume. Options say where the data is, so they
@@ -281,7 +290,7 @@ Result<std::string> VolumeStore::empty_scratch() const {
   return scratch;
 }
 
-Result<Volume> VolumeStore::create(Volume volume) const {
+Result<Volume> VolumeStore::create(Volume volume, const std::optional<CopyUser>& first_user) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name))) {
     ES_TRY(Volume found, find(volume.name));
@@ -290,6 +299,7 @@ Result<Volume> VolumeStore::create(Volume volume) const {
     // replace the mirrors of the old one.
     if (!has_data && found.options.empty()) {
       found.created_at = os::wall_now();
+      found.record = new_record();
       ES_CHECK(os::remove_file(directory_of(volume.name) + kMergeRecordFile));
       ES_CHECK(save_volume(directory_of(volume.name), found));
     }
@@ -306,6 +316,8 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   if (volume.is_bind()) ES_CHECK(check_device_not_abandoned(volume));
   if (volume.is_tmpfs()) ES_CHECK(new_tmpfs(volume.option("o")));
   volume.created_at = os::wall_now();
+  volume.record = new_record();
+  if (first_user) volume.record = opened_record(volume, *first_user);
   ES_TRY(const std::string scratch, empty_scratch());
   ES_CHECK(make_data_directory(scratch));
   ES_CHECK(save_volume(scratch, volume));
@@ -367,7 +379,14 @@ Status VolumeStore::replace(const Labels& replacements) const {
     ES_CHECK(os::write_file_atomically(directory_of(name) + kRestoredFile,
                                        inode_text(data_path(replacement)) + replacement, 0600));
   }
-  for (const auto& [name, replacement] : due) ES_CHECK(exchange_data(name, replacement));
+  for (const auto& [name, replacement] : due) {
+    ES_CHECK(exchange_data(name, replacement));
+    // The user has chosen this data, so its next generation descends from all that the volume has had.
+    ES_TRY(Volume volume, read_record(name));
+    volume.record.lineage = snapshot_of(volume.record.lineage, read_stamp(directory_of(name)));
+    for (CopyUser& user : volume.record.users) user.image = 0;
+    ES_CHECK(save_volume(directory_of(name), volume));
+  }
   for (const auto& [name, replacement] : due)
     ES_CHECK(set_aside(replacement, replaced_volume_name(name, replacement),
                        {SetAsideReason::kReplaced, name}));
@@ -441,6 +460,7 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   Volume volume = std::move(record).value_or({name, {}, {}});
   volume.labels.erase(kAnonymousLabel);
   volume.set_aside = why;
+  volume.record = new_record();
   ES_CHECK(save_volume(directory_of(name), volume));
   ES_CHECK(set_handed_over(name, {}));
   ES_CHECK(os::remove_file(directory_of(name) + kRestoredFile));
@@ -489,8 +509,9 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
 }
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
-                                  const StackContents& contents) const {
-  ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+                                  const StackContents& contents, const CopyUser& user) const {
+  ES_TRY(Volume volume,
+         create({mount.source, mount.volume.labels, mount.volume.driver.options}, user));
   const bool is_single_file = mount.volume.labels.contains(kSingleFileLabel);
   if (is_old_copy_of(volume, volume.name))
     return conflict("this copy was abandoned; to use it all the same, remove " +
@@ -503,6 +524,11 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
     ES_CHECK(save_volume(directory_of(volume.name), volume));
+  // A full card must not keep the task away. The next start then writes the record.
+  if (CopyRecord record = opened_record(volume, user); record != volume.record) {
+    volume.record = std::move(record);
+    static_cast<void>(save_volume(directory_of(volume.name), volume).ok());
+  }
   // On the card, an anonymous volume cannot be absent, so its entry would be a needless write.
   if (volume.labels.contains(kAnonymousLabel) && !index_.contains(volume.name) &&
       os::device_of(directory_) != os::device_of(directory_.substr(0, directory_.rfind('/'))))
@@ -536,6 +562,16 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   }
   ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get()) : fill(volume.name, source.get()));
   return mount;
+}
+
+Status VolumeStore::complete_record(const std::string& name, WallTime created_at,
+                                    const CopyRecord& from_leader) const {
+  if (!holds_volume(directory_of(name))) return {};
+  ES_TRY(Volume volume, read_record(name));
+  CopyRecord record = completed_by(volume.record, from_leader);
+  if (volume.created_at != created_at || record == volume.record) return {};
+  volume.record = std::move(record);
+  return save_volume(directory_of(name), volume);
 }
 
 Status VolumeStore::merge(const std::string& name, const StackContents& contents) const {

@@ -2,7 +2,7 @@
 // VolumeStore: the volumes on the data disk. Its functions block, and only one thread may use them.
 // After a power cut, a volume exists or not, and has all files of its image or none.
 //
-//   <name>/volume    the encoded Volume
+//   <name>/volume    the encoded Volume, with its CopyRecord
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
 //   <name>/handed-over  the ID of a move, see VolumeSummary
@@ -61,7 +61,8 @@ class VolumeStore {
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
   // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its abandoned copy.
-  Result<Volume> create(Volume volume) const;
+  // A new one has `first_user` in its record.
+  Result<Volume> create(Volume volume, const std::optional<CopyUser>& first_user = {}) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name, const SetAside& why) const;
   // Turns each anonymous volume into a named one, so that it outlives its task.
@@ -74,8 +75,11 @@ class VolumeStore {
   // Creates the volume of the mount if necessary, merges its content into it, and fills an empty one
   // from `rootfs`, in which nothing may run yet. Returns the bind mount that gives it to a container, with the labels and
   // options that the volume really has.
-  Result<Mount> attach(Mount mount, const std::string& rootfs,
-                       const StackContents& contents = {}) const;
+  Result<Mount> attach(Mount mount, const std::string& rootfs, const StackContents& contents = {},
+                       const CopyUser& user = {}) const;
+  // See ports::MirrorChange::Kind::kRecord.
+  Status complete_record(const std::string& name, WallTime created_at,
+                         const CopyRecord& from_leader) const;
 
   // Renames `directory`, which has a synced "_data" and is on the same disk, to a new volume. Errors:
   // also kConflict if the name is taken.

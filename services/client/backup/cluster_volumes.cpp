@@ -86,7 +86,7 @@ Result<Volume> ClusterVolumes::inspect(const Part& part, const VolumeCopy& copy)
   if (copy.is_absent() && copy.fault != DiskFault::kReadOnly)
     return unavailable(copy.fault == DiskFault::kNone ? "it is missing on its node"
                                                       : "its disk has failed");
-  const std::string path = "/volumes/" + path_escape(copy.name);
+  const std::string path = "/volumes/" + path_escape(copy.name) + "?record=1";
   auto document = nodes_.engine_of(copy.node_id).get(path);
   while (!document.ok() && nodes_.should_retry(part, document.error()))
     document = nodes_.engine_of(copy.node_id).get(path);
@@ -94,6 +94,7 @@ Result<Volume> ClusterVolumes::inspect(const Part& part, const VolumeCopy& copy)
   Volume volume{copy.name, {}, {{"o", text_at(*document, "/Options/o")}}};
   for (const auto& [key, value] : value_at(*document, "/Labels").items())
     volume.labels[key] = text_of(value);
+  volume.record = read_as<CopyRecord>(value_at(*document, "/Record")).value_or({});
   return volume;
 }
 
@@ -117,6 +118,7 @@ Status ClusterVolumes::copy_group(const Copies& group) {
       return out_.add_failed_part(whole, volume.error().message + mirror_advice(group));
     SavedVolume saved = whole.volumes[i];
     saved.labels = volume->labels;
+    saved.record = volume->record;
     if (saved.is_bind && !volume->is_bind())
       console_.warn(skipped_volume_text(console_, part_for({group[i]})));
     else

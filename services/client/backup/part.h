@@ -11,6 +11,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "core/model/copy_record.h"
 #include "core/model/meta.h"
 
 namespace es::client::backup {
@@ -71,10 +72,13 @@ struct SavedVolume {
   bool is_bind = false;  // it is the directory of a volume with o=bind
   // The part of the base to whose volume of this name the changes apply; 0: they begin with no files.
   uint32_t base_part = 0;
+  CopyRecord record =
+      {};  // with the stamp from before the files were read; empty in earlier versions
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &SavedVolume::name), field(2, "Labels", &SavedVolume::labels),
-      field(3, "Bind", &SavedVolume::is_bind), field(4, "BasePart", &SavedVolume::base_part));
+      field(3, "Bind", &SavedVolume::is_bind), field(4, "BasePart", &SavedVolume::base_part),
+      field(5, "Record", &SavedVolume::record));
   bool operator==(const SavedVolume&) const = default;
 };
 

@@ -18,6 +18,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "services/client/backup/saved_volumes.h"
 #include "services/client/backup/summary.h"
+#include "services/client/backup/volume_restore.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archives.h"
 #include "services/client/engine/change.h"
@@ -114,6 +115,23 @@ struct ListedVolume {
   }
 };
 
+// Notes a failure to read the file, which ends the restore even with --keep-going.
+class WatchedSource final : public layers::ByteSource {
+ public:
+  WatchedSource(std::unique_ptr<layers::ByteSource> source, Status& read)
+      : source_(std::move(source)), read_(read) {}
+
+  Result<std::string_view> next() override {
+    auto chunk = source_->next();
+    if (!chunk.ok()) read_ = chunk.error();
+    return chunk;
+  }
+
+ private:
+  const std::unique_ptr<layers::ByteSource> source_;
+  Status& read_;
+};
+
 class Restorer {
  public:
   Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
@@ -145,11 +163,13 @@ class Restorer {
   void warn(const std::string& text) const {
     console_.warn(paragraph(console_, "WARNING: " + text));
   }
-  Result<http::Response> upload(http::ClientRequest request, layers::ByteSource& body);
   Status await_survivors();
-  // With `original_name`, the new volume is set aside as a copy of that one.
-  Status import_volume(const ListedVolume& volume, const std::string& name, const std::string& node,
-                       const std::string& original_name = {});
+  CopyRecord saved_record(const ListedVolume& volume) const;
+  RestoreSource source_of(const ListedVolume& volume);
+  // With another name than the saved one, the new volume is set aside as a copy of that one.
+  Status import_volume(const ListedVolume& volume, const std::string& name,
+                       const std::string& node);
+  Status use_newer_mirror(const ListedVolume& volume, const std::string& hostname);
   Status restore_images(const ListedPart& listed);
   Status restore_volume(const ListedVolume& volume);
   Status import_beside(const ListedVolume& volume, const std::string& reason);
@@ -170,6 +190,8 @@ class Restorer {
   bool has_found_work_ = false;
   bool has_waited_ = false;
   std::vector<std::string> survivors_;  // the volumes of the current group that a board still has
+  // Those that a board has in an older state than the backup, by its ID. They are replaced together.
+  std::map<std::string, std::vector<RestoreSource>> outdated_;
 };
 
 Status Restorer::send_state(const std::string& state) const {
@@ -199,16 +221,7 @@ Status Restorer::print_tokens() const {
   return {};
 }
 
-Result<http::Response> Restorer::upload(http::ClientRequest request, layers::ByteSource& body) {
-  request.upload = [&] {
-    auto chunk = body.next();
-    if (!chunk.ok()) read_ = chunk.error();
-    return chunk;
-  };
-  return engine().request(std::move(request));
-}
-
-// A board that comes later still keeps its volumes, but their tasks then wait for the user.
+// A board that comes later keeps its volumes only if no task has opened the restored ones by then.
 Status Restorer::await_survivors() {
   if (std::exchange(has_waited_, true) || has_finished_) return {};
   say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
@@ -225,27 +238,47 @@ Status Restorer::await_survivors() {
   return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
 }
 
+// A backup of an earlier version has no records, so its tables stand in. They have no stamp.
+CopyRecord Restorer::saved_record(const ListedVolume& volume) const {
+  CopyRecord record = volume.saved.record;
+  const auto copy =
+      state::copy_on(state::Draft(tables_), volume.saved.name, volume.listed.part.node);
+  if (copy && record.lineage.data == 0) {
+    record = completed_by(record, record_of(*copy));
+    record.lineage.stamp = 0;
+  }
+  record.lineage.is_opened = false;
+  return record;
+}
+
+RestoreSource Restorer::source_of(const ListedVolume& volume) {
+  const auto open = [this, volume]() -> Result<std::unique_ptr<layers::ByteSource>> {
+    ES_TRY(auto archive, open_volume(file_, volume.listed, volume.saved));
+    return {std::make_unique<WatchedSource>(std::move(archive), read_)};
+  };
+  return {volume.saved.name, volume.saved.labels, open, saved_record(volume)};
+}
+
 Status Restorer::import_volume(const ListedVolume& volume, const std::string& name,
-                               const std::string& node, const std::string& original_name) {
-  Json labels;
-  for (const auto& [key, value] : volume.saved.labels) labels[key] = value;
-  const bool has_labels = name == volume.saved.name && !volume.saved.labels.empty();
-  http::ClientRequest request;
-  request.method = "PUT";
-  request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +
-                   query({{"node", node},
-                          {"copy-of", original_name},
-                          {"labels", has_labels ? json::print(labels) : ""}});
-  ES_TRY(const auto archive, open_volume(file_, volume.listed, volume.saved));
-  ES_CHECK(upload(std::move(request), *archive));
-  return {};
+                               const std::string& node) {
+  return import_source(endpoint_, source_of(volume), name, node);
+}
+
+// The promotion takes the other volumes of its tasks along.
+Status Restorer::use_newer_mirror(const ListedVolume& volume, const std::string& hostname) {
+  ES_CHECK(engine().post("/edgeswarm/v1/volumes/" + path_escape(volume.saved.name) + "/promote" +
+                         query({{"from", volume.listed.part.node.to_string()}})));
+  say("The mirror of " + volume.title() + " on " + hostname +
+      " is newer than the backup, and takes over.");
+  survivors_.push_back(volume.saved.name);
+  return import_beside(volume, hostname + " has a newer copy");
 }
 
 // The cluster works without this copy, so a card without room for it does not stop the restore.
 Status Restorer::import_beside(const ListedVolume& volume, const std::string& reason) {
   if (has_finished_) return {};
   const std::string name = volume.other_name(".restored-");
-  const Status imported = import_volume(volume, name, "", volume.saved.name);
+  const Status imported = import_volume(volume, name, "");
   const std::string advice =
       volume.saved.is_bind ? ""
                            : " To use the backup's, run `edgeswarm volume restore --from-volume " +
@@ -314,9 +347,10 @@ Status Restorer::measure_volumes(NodeId node) {
 // Measuring reads the data once more, so it is left out while no volume of the board is needed.
 Result<schema::RestorePlan> Restorer::plan_volume(const ListedVolume& volume) {
   const Part& part = volume.listed.part;
-  const auto copy = state::copy_on(state::Draft(tables_), volume.saved.name, part.node);
   const bool is_measured = size_bytes_.contains(part.node);
-  schema::RestoreQuery request{part.node, part.hostname, copy ? copy->created_at : WallTime(), {}};
+  schema::RestoreQuery request{part.node, part.hostname, {}};
+  for (const SavedVolume& saved : part.volumes)
+    request.saved[saved.name] = saved_record({volume.listed, saved}).lineage;
   if (is_measured) request.size_bytes = size_bytes_.at(part.node);
   ES_TRY(const auto plan,
          read_as<schema::RestorePlan>(engine().post(
@@ -347,6 +381,13 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
     return {};
   }
   has_found_work_ = true;
+  if (plan->has_newer_mirror) return use_newer_mirror(volume, plan->hostname);
+  if (plan->has_older_copy) {
+    outdated_[plan->node].push_back(source_of(volume));
+    say(plan->hostname + " has an older state of " + volume.title() +
+        " than the backup; that is set aside.");
+    return {};
+  }
   if (!plan->wait_reason.empty()) {
     note_waiting(volume, plan->wait_reason);
     return {};
@@ -360,7 +401,11 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
       });
   if (node.empty() || is_ambiguous) {
     const std::string name = volume.other_name(".from-");
-    const Status imported = import_volume(volume, name, "");
+    RestoreSource source = source_of(volume);
+    source.name = name;
+    source.labels.clear();
+    source.record = {};
+    const Status imported = import_source(endpoint_, source, name, "");
     if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
     warn("no node can take " + volume.title() + ", because a node has only one volume of a name; " +
          "its data is on this node as volume " + name);
@@ -374,20 +419,12 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
     return {};
   }
   ES_CHECK(imported);
-  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(volume.saved.name)) +
-                             query({{"from", part.node.to_string()}, {"to", node}});
-  for (Polling poll; poll.next();) {
-    const auto bound = engine().post(target);
-
-    if (bound.ok()) break;
-    if (bound.error().code == Errc::kConflict) {
-      say("The restored copy of " + volume.title() + " is not used: " + bound.error().message +
-          ".");
-      return {};
-    }
-    if (bound.error().code != Errc::kNotFound || poll.elapsed() > kReportTimeout)
-      return bound.error();
+  const Status bound = bind_imported(endpoint_, volume.saved.name, part.node, node, false);
+  if (!bound.ok() && bound.error().code == Errc::kConflict) {
+    say("The restored copy of " + volume.title() + " is not used: " + bound.error().message + ".");
+    return {};
   }
+  ES_CHECK(bound);
   say("Restored " + volume.title() + " to " + plan->hostname + ".");
   return {};
 }
@@ -408,7 +445,9 @@ Status Restorer::restore_images(const ListedPart& listed) {
   }
   http::ClientRequest request = load_request(true);
   request.target = "/images/load" + query({{"quiet", "1"}, {"names", joined_with(allowed, ",")}});
-  ES_TRY(const http::Response response, upload(std::move(request), *file_.open(listed)));
+  WatchedSource archive(file_.open(listed), read_);
+  request.upload = [&] { return archive.next(); };
+  ES_TRY(const http::Response response, engine().request(std::move(request)));
   ES_CHECK(print_load_response(console_, response.body, true));
   say("Restored " + listed.part.title() + "." +
       (dropped.empty()
@@ -435,6 +474,8 @@ Status Restorer::restore_part(const ListedPart& listed) {
     const ListedVolume volume{listed, saved};
     ES_CHECK(check_restored(volume.title(), restore_volume(volume)));
   }
+  for (const auto& [node, sources] : std::exchange(outdated_, {}))
+    ES_CHECK(check_restored(listed.part.title(), begin_replacements(endpoint_, sources, node)));
   if (!has_finished_ && !survivors_.empty() &&
       std::ssize(survivors_) <
           std::ranges::count(listed.part.volumes, false, &SavedVolume::is_bind))

@@ -10,6 +10,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/progress/wait.h"
 #include "services/shared/json/write.h"
+#include "services/shared/schema/restore.h"
 #include "services/shared/schema/volume_copy.h"
 
 namespace es::client::backup {
@@ -20,6 +21,9 @@ using VolumeOverviews = std::vector<schema::VolumeOverview>;
 
 // Above any usual stop grace period.
 constexpr Duration kReplaceTimeout = minutes(5);
+
+// For a node to report a volume that it has imported. Above node::kVolumeListTimeout.
+constexpr Duration kImportReportTimeout = seconds(30);
 
 std::string volume_path(const std::string& name) {
   return "/edgeswarm/v1/volumes/" + path_escape(name);
@@ -63,19 +67,31 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
       return precondition("volume " + name + " is bound to no node, but " + where +
                           " has one of this name; to restore it there, add --node " + where);
   }
-  if (copies[0].is_absent)
-    return precondition("volume " + name + " is lost with its disk on " + copies[0].node +
-                        "; stop its services, and run `edgeswarm volume abandon " + name +
-                        "` first");
   if (copies[0].moving_to || copies[0].is_being_restored)
     return precondition("volume " + name + " is being moved or restored; see `edgeswarm status`");
-  const auto owner = EngineClient(endpoint).get("/nodes/" + copies[0].node_id.to_string());
-  if (owner.ok() ? text_at(*owner, "/Status/State") == "down"
-                 : owner.error().code == Errc::kNotFound)
-    return precondition("volume " + name + " is on " + copies[0].node +
-                        ", which is lost; stop its services, and run `edgeswarm volume abandon " +
-                        name + "` first");
   return std::optional(copies[0]);
+}
+
+bool is_lost(const std::string& endpoint, const schema::VolumeOverview& copy) {
+  const auto owner = EngineClient(endpoint).get("/nodes/" + copy.node_id.to_string());
+  return copy.is_absent || !copy.exists ||
+         (owner.ok() ? text_at(*owner, "/Status/State") == "down"
+                     : owner.error().code == Errc::kNotFound);
+}
+
+// Returns the node that can take the place of a lost one.
+Result<schema::RestorePlan> plan_new_owner(const std::string& endpoint,
+                                           const schema::VolumeOverview& lost) {
+  const schema::RestoreQuery request{lost.node_id, lost.node, {}, {}, true};
+  ES_TRY(const auto plan, read_as<schema::RestorePlan>(EngineClient(endpoint).post(
+                              "/edgeswarm/v1/restore/volumes/" + path_escape(lost.name) + "/plan",
+                              json::write(request))));
+  if (!plan.node.empty()) return plan;
+  return precondition(
+      "volume " + lost.name + " is lost on " + lost.node +
+      ", and no other board can take it: " + plan.wait_reason +
+      "; change that or join a board, or stop its services and run `edgeswarm volume abandon " +
+      lost.name + "` first");
 }
 
 // Waits until the cluster knows the volume, and that is not being restored.
@@ -95,8 +111,9 @@ Status await_volume(const std::string& endpoint, const std::string& name) {
 // Where the archive of one source goes.
 struct RestoreImport {
   const RestoreSource* source;
-  std::string name;  // that of the source if the volume is created
-  std::string node;  // empty: the node that is asked
+  std::string name;                                 // that of the source if the volume is created
+  std::string node;                                 // empty: the node that is asked
+  std::optional<schema::VolumeOverview> lost = {};  // the copy whose place it takes on another node
 
   bool creates() const { return name == source->name; }
 };
@@ -107,17 +124,25 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
                                                 const std::string& node) {
   crypto::OsRandom random;
   std::vector<RestoreImport> imports;
+  std::vector<RestoreImport> lost;
   std::vector<const RestoreSource*> missing;
   for (const RestoreSource& source : sources) {
     if (std::ranges::count(sources, source.name, &RestoreSource::name) > 1)
       return invalid("volume " + source.name + " is named twice; name it once");
     ES_TRY(const auto copy, copy_to_replace(endpoint, source.name, node));
     const std::string id = VolumeCopyId::draw(random).to_string();
-    if (copy)
+    if (copy && is_lost(endpoint, *copy))
+      lost.push_back({&source, source.name, "", copy});
+    else if (copy)
       imports.push_back(
           {&source, set_aside_name(source.name, ".restored-", id), copy->node_id.to_string()});
     else
       missing.push_back(&source);
+  }
+  for (RestoreImport& one : lost) {
+    ES_TRY(const schema::RestorePlan plan, plan_new_owner(endpoint, *one.lost));
+    one.node = plan.node;
+    imports.push_back(std::move(one));
   }
   // A task needs all of its volumes on one node.
   const std::string target = node.empty() && !imports.empty() ? imports.front().node : node;
@@ -126,26 +151,33 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
 }
 
 Status run_import(const std::string& endpoint, const RestoreImport& planned) {
-  const RestoreSource& source = *planned.source;
-  ES_TRY(const std::unique_ptr<layers::ByteSource> archive, source.open_archive());
-  const bool has_labels = planned.creates() && !source.labels.empty();
-  http::ClientRequest request;
-  request.method = "PUT";
-  request.target = volume_path(planned.name) + "/import" +
-                   query({{"node", planned.node},
-                          {"copy-of", planned.creates() ? "" : source.name},
-                          {"labels", has_labels ? json::print(json::write(source.labels)) : ""}});
-  request.upload = [&] { return archive->next(); };
-  ES_CHECK(EngineClient(endpoint).request(std::move(request)));
+  ES_CHECK(import_source(endpoint, *planned.source, planned.name, planned.node));
   return await_volume(endpoint, planned.name);
+}
+
+// The lost copy keeps the tasks waiting until the data is complete, so none starts with an empty volume.
+// The plan is made again, because an earlier volume of its tasks has decided on the node since.
+Status replace_lost_copy(const Console& console, const std::string& endpoint,
+                         const RestoreImport& planned) {
+  ES_TRY(const schema::RestorePlan plan, plan_new_owner(endpoint, *planned.lost));
+  ES_CHECK(import_source(endpoint, *planned.source, planned.name, plan.node));
+  ES_CHECK(bind_imported(endpoint, planned.name, planned.lost->node_id, plan.node, true));
+  console.err(one_line("Volume " + planned.name + " was lost on " + planned.lost->node +
+                       ", and is now on " + plan.hostname) +
+              ".\n");
+  return {};
+}
+
+Result<Json> request_exchange(const std::string& endpoint, const Labels& replacements) {
+  return EngineClient(endpoint).post(volume_path(replacements.begin()->first) + "/replace",
+                                     json::write(replacements));
 }
 
 Status exchange_volumes(const Console& console, const std::string& endpoint,
                         const Labels& replacements) {
   std::vector<std::string> imported;
   for (const auto& [name, replacement] : replacements) imported.push_back(replacement);
-  const auto begun = EngineClient(endpoint).post(
-      volume_path(replacements.begin()->first) + "/replace", json::write(replacements));
+  const auto begun = request_exchange(endpoint, replacements);
   if (!begun.ok())
     return prefixed("the data is in volume " + joined_with(imported, ", ") + ", but: ",
                     begun.error());
@@ -165,6 +197,49 @@ Status exchange_volumes(const Console& console, const std::string& endpoint,
 
 }  // namespace
 
+Status import_source(const std::string& endpoint, const RestoreSource& source,
+                     const std::string& name, const std::string& node) {
+  ES_TRY(const std::unique_ptr<layers::ByteSource> archive, source.open_archive());
+  const bool creates = name == source.name;
+  http::ClientRequest request;
+  request.method = "PUT";
+  request.target =
+      volume_path(name) + "/import" +
+      query({{"node", node},
+             {"copy-of", creates ? "" : source.name},
+             {"labels",
+              creates && !source.labels.empty() ? json::print(json::write(source.labels)) : ""},
+             {"record", creates ? json::print(json::write(source.record)) : ""}});
+  request.upload = [&] { return archive->next(); };
+  ES_CHECK(EngineClient(endpoint).request(std::move(request)));
+  return {};
+}
+
+Status bind_imported(const std::string& endpoint, const std::string& name, NodeId from,
+                     const std::string& to, bool is_requested) {
+  const std::string target =
+      "/edgeswarm/v1/restore/volumes/" + path_escape(name) +
+      query({{"from", from.to_string()}, {"to", to}, {"requested", is_requested ? "1" : ""}});
+  Result<Json> bound = EngineClient(endpoint).post(target);
+  for (Polling poll(kImportReportTimeout);
+       !bound.ok() && bound.error().code == Errc::kNotFound && poll.next();)
+    bound = EngineClient(endpoint).post(target);
+  ES_CHECK(bound);
+  return {};
+}
+
+Status begin_replacements(const std::string& endpoint, const std::vector<RestoreSource>& sources,
+                          const std::string& node) {
+  ES_TRY(const std::vector<RestoreImport> imports, plan_imports(endpoint, sources, node));
+  Labels replacements;
+  for (const RestoreImport& planned : imports) {
+    ES_CHECK(run_import(endpoint, planned));
+    replacements[planned.source->name] = planned.name;
+  }
+  ES_CHECK(request_exchange(endpoint, replacements));
+  return {};
+}
+
 Status check_volume_on_node(const std::string& endpoint, const std::string& name,
                             const std::string& node) {
   ES_TRY(const auto copy, copy_to_replace(endpoint, name, node));
@@ -177,13 +252,16 @@ Status restore_volumes(const Console& console, const std::string& endpoint,
   ES_TRY(const std::vector<RestoreImport> imports, plan_imports(endpoint, sources, node));
   Labels replacements;
   for (const RestoreImport& planned : imports) {
-    if (Status imported = run_import(endpoint, planned); !imported.ok()) {
+    if (Status imported = planned.lost ? replace_lost_copy(console, endpoint, planned)
+                                       : run_import(endpoint, planned);
+        !imported.ok()) {
       // They would take the room of the next attempt. If one stays, `status` names it.
       for (const auto& [name, replacement] : replacements)
         static_cast<void>(
             EngineClient(endpoint).remove("/volumes/" + path_escape(replacement)).ok());
       return imported;
     }
+    if (planned.lost) continue;
     std::string place = planned.node.empty() ? "the node that was asked" : "the node of the others";
     if (!node.empty()) place = node;
     if (planned.creates())

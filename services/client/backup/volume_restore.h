@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "core/base/id.h"
+#include "core/model/copy_record.h"
 #include "core/model/meta.h"
 #include "platform/linux/layers/byte_source.h"
 #include "services/client/console/console.h"
@@ -23,13 +25,30 @@ struct RestoreSource {
   Labels labels;     // for a volume that must be created
   // Returns a tar archive. It is called at most once, after the previous archive was destroyed.
   std::function<Result<std::unique_ptr<layers::ByteSource>>()> open_archive;
+  CopyRecord record = {};  // for a volume that must be created
 };
 
 // Imports each archive beside its volume, and then has the cluster exchange all of them during one
 // stop of their tasks. A volume that no node has is created. The data goes only to `node`; if that is
-// empty, to the node to which the volume is bound, or else to the node that is asked.
+// empty, to the node to which the volume is bound, or else to the node that is asked. A volume whose node
+// or disk is lost goes to a node on which its tasks fit.
 // Errors: those of the archives and of the API; all volumes then keep their data, or all get the new.
 Status restore_volumes(const Console& console, const std::string& endpoint,
                        const std::vector<RestoreSource>& sources, const std::string& node);
+
+// Does the same for volumes that `node` has, but does not wait for the exchange, because no task stops
+// during the restore of a cluster.
+Status begin_replacements(const std::string& endpoint, const std::vector<RestoreSource>& sources,
+                          const std::string& node);
+
+// Imports the archive as volume `name` on `node`. With another name than its source's, the volume is set
+// aside as a copy of that one.
+Status import_source(const std::string& endpoint, const RestoreSource& source,
+                     const std::string& name, const std::string& node);
+
+// Makes the volume that `to` has imported take the place of that on `from`. Errors: see
+// orchestrator::RestoreVolume.
+Status bind_imported(const std::string& endpoint, const std::string& name, NodeId from,
+                     const std::string& to, bool is_requested);
 
 }  // namespace es::client::backup

@@ -1,9 +1,11 @@
-// `volume export`, `volume import`, and the preview of a deploy's merge. A manager passes a request for another node on to that one.
+// `volume export`, `volume import`, `volume rm` for another node, and the preview of a deploy's merge.
+// A manager passes a request for another node on to that one.
 
 #include <algorithm>
 
 #include <sys/stat.h>
 #include "core/model/label_registry.h"
+#include "platform/linux/crypto/random.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/atomic_file.h"
@@ -256,10 +258,18 @@ Result<Labels> read_import_labels(const api::Call& call) {
   return labels;
 }
 
-// With ?copy-of=NAME, a restore imports the volume as an old copy of that one.
+// With ?copy-of=NAME, a restore imports the volume as an old copy of that one. With ?record=, the volume
+// has the data of a backup. Otherwise, it is new data.
 Result<Volume> read_import_record(const api::Call& call) {
   ES_TRY(const Labels labels, read_import_labels(call));
   Volume volume{call.argument(0), labels, {}};
+  if (!call.query("record").empty()) {
+    ES_TRY(const Json document, json::parse(call.query("record")));
+    ES_TRY(volume.record, json::read_known<CopyRecord>(document));
+  }
+  volume.record.lineage.is_opened = false;
+  if (volume.record.lineage.data == 0)
+    volume.record.lineage.data = record_number(crypto::OsRandom().next());
   const std::string original_name(call.query("copy-of"));
   if (original_name.empty()) return volume;
   ES_CHECK(check_volume_name(original_name));
@@ -272,7 +282,8 @@ Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
   ES_TRY(const Volume volume, read_import_record(*call));
   ES_TRY(const Transfer transfer, plan_transfer(call, true));
   const std::string more = "&labels=" + http::percent_encode(call->query("labels")) +
-                           "&copy-of=" + http::percent_encode(call->query("copy-of"));
+                           "&copy-of=" + http::percent_encode(call->query("copy-of")) +
+                           "&record=" + http::percent_encode(call->query("record"));
   const auto work = [=](const loop::Job& job, layers::ByteSource& archive) -> Status {
     if (transfer.node.empty()) return import_local(job, call, transfer, volume, archive);
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
@@ -331,6 +342,20 @@ Result<std::unique_ptr<http::BodySink>> preview_merge(const CallPtr& call) {
                          api::Call::then<void>(call, [call, response] { call->reply(*response); }));
 }
 
+// The node decides whether a task uses the volume, as for a client of its own.
+void remove_remote_volume(const CallPtr& call) {
+  ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
+  if (transfer.node.empty()) return call->fail(invalid("node: name another node than this one"));
+  const auto work = [call, transfer](const loop::Job& job) -> Status {
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(request.send(*call, transfer.node, wire::VolumeAccess{transfer.volume}, "DELETE",
+                          "/volumes/" + transfer.volume, nullptr));
+    return layers::skip_all(request);
+  };
+  context_of(call).jobs.start(work,
+                              api::Call::then<void>(call, [call] { call->reply_empty(204); }));
+}
+
 void list_mirrors(const CallPtr& call) {
   const mirrors::LocalMirrors* const local = context_of(call).mirrors();
   call->reply(json::write(local != nullptr ? local->list() : std::vector<MirrorSummary>()));
@@ -338,6 +363,7 @@ void list_mirrors(const CallPtr& call) {
 
 constexpr std::array kVolumeArchiveRoutes{
     api::Route{"GET", "/edgeswarm/v1/mirrors", api::Access::kAnyNode, list_mirrors},
+    api::Route{"DELETE", "/edgeswarm/v1/volumes/{}", api::Access::kManager, remove_remote_volume},
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
                refuse_empty_archive, preview_merge},
     api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},

@@ -46,6 +46,7 @@ std::optional<Duration> requested_freeze_timeout(const api::Call& call) {
 }
 
 std::optional<VolumeMirror> usable_mirror(const api::Call& call, const VolumeCopy& copy) {
+  if (std::ranges::any_of(copy.mirrors, &VolumeMirror::is_held)) return std::nullopt;
   if (!copy.is_mirrored() || copy.move || copy.is_absent()) return std::nullopt;
   if (call.cluster.liveness(copy.node_id) != NodeState::kReady) return std::nullopt;
   for (const VolumeMirror& mirror : copy.mirrors) {

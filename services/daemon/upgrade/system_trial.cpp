@@ -8,6 +8,7 @@
 #include "core/node/leader/write_limit.h"
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/upgrade.h"
+#include "core/state/planned_downtime.h"
 #include "platform/linux/dataplane/reserved_ports.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
@@ -159,10 +160,9 @@ Status SystemTrial::check_reboot() const {
   const state::Draft draft(*tables);
   // Another manager that is about to reboot is still ready, but must not be counted on.
   for (const auto& [id, one] : tables->rows<Node>())
-    liveness.set(id,
-                 self && id != self->id && orchestrator::planned_downtime(draft, *one) != Duration()
-                     ? NodeState::kDown
-                     : ports_.member.liveness(id));
+    liveness.set(id, self && id != self->id && state::planned_downtime(draft, *one) != Duration()
+                         ? NodeState::kDown
+                         : ports_.member.liveness(id));
   if (!self || orchestrator::may_restart(draft, liveness, *self)) return {};
   return precondition(
       "the cluster would lose its quorum while this manager reboots; start or replace the "

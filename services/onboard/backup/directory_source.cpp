@@ -198,8 +198,12 @@ Status DirectoryCopy::copy_volumes() {
   for (const auto& group : state::backup_groups(tables_, copies)) {
     Part part{PartKind::kVolumes, "", group.front()->node_id, group.front()->hostname,
               console_.now()};
-    for (const state::Ref<VolumeCopy>& copy : group)
-      part.add_volume({copy->name, std::ranges::find(*all, copy->name, &Volume::name)->labels});
+    for (const state::Ref<VolumeCopy>& copy : group) {
+      Volume volume = *std::ranges::find(*all, copy->name, &Volume::name);
+      volume.record.lineage =
+          with_stamp(volume.record.lineage, volumes::read_stamp(store.directory_of(volume.name)));
+      part.add_volume({volume.name, volume.labels, false, 0, volume.record});
+    }
     ES_CHECK(copy_group(store, part));
   }
   return {};

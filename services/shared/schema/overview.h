@@ -234,6 +234,8 @@ struct ServiceOverview {
   bool is_suspended = false;          // it is stopped, or a step that a rollback has passed
   // A node that is not ready, and on which a slot or a dependency of the service has last run.
   std::optional<NodeId> lost_node = {};
+  int64_t held = 0;        // tasks that run another version than the restored backup has
+  std::string stack = {};  // only with those: the stack of the service, if it has one
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -255,7 +257,8 @@ struct ServiceOverview {
       field(19, "Ports", &ServiceOverview::ports),
       field(20, "ReservedMemoryBytes", &ServiceOverview::reserved_memory_bytes),
       field(21, "Suspended", &ServiceOverview::is_suspended),
-      field(22, "LostNodeID", &ServiceOverview::lost_node));
+      field(22, "LostNodeID", &ServiceOverview::lost_node),
+      field(23, "Held", &ServiceOverview::held), field(24, "Stack", &ServiceOverview::stack));
 };
 
 // A stack with its newest release.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/model/lineage.h"
 #include "core/model/meta.h"
 #include "services/shared/schema/schema.h"
 
@@ -33,13 +34,15 @@ struct RestoreProgress {
 struct RestoreQuery {
   NodeId from;                                // the node that had the volume
   std::string from_name;                      // in the backup
-  WallTime created_at;                        // of the volume in the backup
   std::map<std::string, int64_t> size_bytes;  // of that node's volumes, by their names
+  // Of the volumes that were saved together, by their names.
+  std::map<std::string, Lineage> saved = {};
+  bool is_requested = false;  // `volume restore` asks, because that node is lost
 
-  static constexpr auto kFields = field_list(field(1, "From", &RestoreQuery::from),
-                                             field(2, "FromName", &RestoreQuery::from_name),
-                                             field(3, "CreatedAt", &RestoreQuery::created_at),
-                                             field(4, "Sizes", &RestoreQuery::size_bytes));
+  static constexpr auto kFields = field_list(
+      field(1, "From", &RestoreQuery::from), field(2, "FromName", &RestoreQuery::from_name),
+      field(4, "Sizes", &RestoreQuery::size_bytes), field(5, "Saved", &RestoreQuery::saved),
+      field(6, "Requested", &RestoreQuery::is_requested));
 };
 
 // The response to that.
@@ -47,13 +50,17 @@ struct RestorePlan {
   std::string node;          // the ID of the node that gets the data; empty if none can take it
   bool is_imported = false;  // an interrupted restore has brought the data there
   std::string hostname;
-  bool is_done = false;          // an interrupted restore has also bound it
-  std::string wait_reason = {};  // why no node can take the data now; empty if one can
+  bool is_done = false;           // an interrupted restore has also bound it
+  std::string wait_reason = {};   // why no node can take the data now; empty if one can
+  bool has_newer_mirror = false;  // the node needs no data, but a promotion
+  bool has_older_copy = false;    // the node has the volume, but in an older state than the backup
 
   static constexpr auto kFields = field_list(
       field(1, "Node", &RestorePlan::node), field(2, "Imported", &RestorePlan::is_imported),
       field(3, "Hostname", &RestorePlan::hostname), field(4, "Done", &RestorePlan::is_done),
-      field(5, "WaitReason", &RestorePlan::wait_reason));
+      field(5, "WaitReason", &RestorePlan::wait_reason),
+      field(6, "NewerMirror", &RestorePlan::has_newer_mirror),
+      field(7, "OlderCopy", &RestorePlan::has_older_copy));
 };
 
 // The body of POST /restore/nodes/{id}: a node as the backup has it.

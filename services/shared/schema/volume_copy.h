@@ -22,6 +22,7 @@ struct MirrorOverview {
   bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
   // If it does not fit on its node: some old copies there, which only a user removes.
   std::vector<std::string> copies_in_the_way = {};
+  bool is_held = false;  // it gets no passes, because the tasks have failed since a power cut
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &MirrorOverview::id), field(2, "NodeID", &MirrorOverview::node_id),
@@ -30,7 +31,8 @@ struct MirrorOverview {
       field(6, "Comparison", &MirrorOverview::comparison),
       field(7, "Difference", &MirrorOverview::difference),
       field(8, "OfOwner", &MirrorOverview::is_of_owner),
-      field(20, "CopiesInTheWay", &MirrorOverview::copies_in_the_way));
+      field(20, "CopiesInTheWay", &MirrorOverview::copies_in_the_way),
+      field(21, "Held", &MirrorOverview::is_held));
 };
 
 // GET /volumes/{name}/copies returns a list of these.
@@ -75,6 +77,8 @@ struct VolumeOverview {
   bool is_being_restored = false;
   bool has_options = false;   // it is a host directory or has driver options, and so has no mirror
   bool is_in_backup = false;  // the last scheduled backup that has succeeded has its data
+  // Of an old copy that has lost to another one after a restore: what it is to that one.
+  std::optional<Kinship> kinship;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
@@ -104,7 +108,8 @@ struct VolumeOverview {
       field(43, "SoundCopies", &VolumeOverview::sound_copies),
       field(44, "DamagedNode", &VolumeOverview::damaged_node),
       field(45, "HasOptions", &VolumeOverview::has_options),
-      field(46, "InBackup", &VolumeOverview::is_in_backup));
+      field(46, "InBackup", &VolumeOverview::is_in_backup),
+      field(47, "Kinship", &VolumeOverview::kinship));
 };
 
 }  // namespace es::schema

@@ -71,6 +71,14 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
     found.error("device-missing",
                 "its device " + *service.missing_device + " has gone; the task runs without it",
                 "edgeswarm device ls");
+  if (service.held > 0)
+    found.warn(
+        "task-held",
+        "it runs a version from after the backup, which only its board knows; to go back to the "
+        "backup's, restore its volumes or, if it has none, run `edgeswarm service update --force " +
+            service.name + "`; to go on, deploy the newer version again",
+        service.stack.empty() ? "edgeswarm service update --image IMAGE {}"
+                              : "in the project of " + service.stack + ": edgeswarm stack deploy");
   const size_t count_before = all.size();
   if (service.crash_looping)
     found.error("crash-loop",

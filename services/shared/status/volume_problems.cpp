@@ -63,7 +63,40 @@ void report_damaged_group(const VolumeOverview& kept, const Findings& found) {
               restore);
 }
 
+// The advised command never gives up the data that is in use, unless that is a stranger to the copy.
+void report_superseded_copy(const VolumeOverview& copy, const Findings& found) {
+  const std::string original = copy.original_name.value_or("");
+  if (copy.name.starts_with('/'))
+    return found.warn("copy-set-aside",
+                      "since the restore, its tasks use the directory on another board, but " +
+                          copy.node + " has one with other data; save what you need of it",
+                      "edgeswarm volume abandon {} --node " + copy.node);
+  const std::string restore =
+      "edgeswarm volume restore --from-volume " + copy.name + " " + original;
+  if (copy.kinship == Kinship::kUnrelated)
+    return found.error("copy-set-aside",
+                       "it has other data than volume " + original +
+                           ", which has taken its place since the restore. To keep the present "
+                           "data, run `edgeswarm volume rm " +
+                           copy.name + "`. Otherwise, bring this data back",
+                       restore);
+  found.warn("copy-set-aside",
+             "it is the copy of volume " + original + " that " + copy.node +
+                 " had, and may have writes that the one in use lacks; to use it instead, run `" +
+                 restore + "`",
+             "save what you need; then: edgeswarm volume rm {}");
+}
+
 void check_mirror(const VolumeOverview& volume, const Findings& found) {
+  for (const MirrorOverview& mirror : volume.mirrors) {
+    if (!mirror.is_held || !mirror.is_complete) continue;
+    return found.error("volume-damaged",
+                       "its tasks have failed since " + volume.node +
+                           " lost its power, which may have torn its files; the mirror on " +
+                           mirror.node +
+                           " is kept as it was before, for 15 minutes, and can take over",
+                       "edgeswarm volume promote {} --from " + volume.node);
+  }
   std::string cause = with_colon(volume.mirror_error.value_or(""));
   std::string command = "on " + volume.node + ": journalctl -u edgeswarm";
   for (const MirrorOverview& mirror : volume.mirrors) {
@@ -126,7 +159,9 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   }
   check_failover(volume, found);
   const std::string original = volume.original_name.value_or("");
-  if (volume.set_aside == SetAsideReason::kRestored)
+  if (volume.kinship)
+    report_superseded_copy(volume, found);
+  else if (volume.set_aside == SetAsideReason::kRestored)
     found.warn("copy-set-aside",
                "it has a backup's data of volume " + original +
                    ", which the services do not use; to give it to them, run `edgeswarm volume "

@@ -22,8 +22,8 @@ def test_bound_volume(lab):
     assert manager.es("volume", "ls", "--format", "{{.Name}} {{.Node}}") == "data w1"
     assert manager.docker("volume", "ls", "-q") == worker.es("volume", "ls", "-q") == "data"
     assert manager.docker("volume", "ls", "-q", "--filter", "dangling=true") == ""
-    for command in ("rm", "inspect"):
-        assert "it is bound to w1" in manager.call("volume", command, "data").stderr
+    manager.expect_refusal("on node w1: remove data: volume is in use", "volume", "rm", "data")
+    assert manager.es("volume", "inspect", "-f", "{{.Mountpoint}}", "data").startswith(worker.data_dir)
     assert "not a manager" in worker.call("volume", "abandon", "data").stderr
 
     assert "data" in manager.call("node", "update", "--availability", "drain", "w1").stderr

@@ -4,10 +4,11 @@ import re
 
 import pytest
 
-from lib.advice import follow_advice
+from lib.advice import commands_in, follow_advice
 from lib.backups import back_up, destroy, inspect, key_flags, restore
 from lib.outages import placing_on, set_failover
 from lib.programs import shell
+from lib.status import problems
 from lib.volume_copies import copies_of, mount, wait_for_copies, wait_for_pending
 from lib.waiting import regardless_of_load, wait_for
 
@@ -86,33 +87,34 @@ def test_owner_survives_or_is_lost(lab):
 
 
 def test_owner_returns(lab):
-    """Its data is newer than that of the backup, so the task waits until the user has chosen."""
+    """A task has opened the restored data, so that stays in use. The board's copy is kept, and the user can still choose it."""
     manager = lab["n1"]
+    shims = manager.shims()
     lab["w2"].power_on()
-    wait_for_pending(manager, "files", "restored from the backup to n1", "w2 has a copy that may be newer")
-    wait_for("the end of both tasks", lambda: not manager.running("files") and not manager.shims() and not lab["w2"].shims())
-    manager.es("volume", "abandon", "files", "--node", "n1")
+    kind, name = wait_for("the old copy", lambda: [key for key in problems(manager) if key[1].startswith("files.abandoned-")], 90)[0]
+    wait_for_copies(lab, "files", n1="first again")
+    assert kind == "copy-set-aside" and manager.shims() == shims and copies_of(lab, name)["w2"][:2] == ["first", "newer"]
+    manager.es(*commands_in(problems(manager)[kind, name]["Cause"])[0], timeout=120)
+    wait_for("the board's data", lambda: copies_of(lab, "files")["n1"][:2] == ["first", "newer"])
+    manager.es("volume", "move", "files", "w2", timeout=120)
     wait_for("the task on w2", lambda: manager.placement("files") == {"w2": 1}, 60)
-    assert copies_of(lab, "files")["w2"][:2] == ["first", "newer"]
 
 
 def test_move_after_the_backup(lab):
-    """The old owner no longer has the volume, and gets neither an empty one nor that of the backup."""
+    """The old owner no longer has the volume, and gets neither an empty one nor that of the backup. The new one goes on."""
     lab["n1"].es("node", "rm", "--force", "m1")
     lab.backup = back_up(lab["n1"])
     lab["n1"].es("volume", "move", "db", "w2", timeout=120)
     wait_for_copies(lab, "db", w2="first newer again")
     destroy(lab["n1"])
     manager = lab.board("n2")
-    remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w2 has a copy that may be newer")
-    wait_for_pending(manager, "db", "is on w1 according to the backup, but is no longer there", "w2 has a copy")
+    remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w2 has a newer copy")
+    wait_for("its task", lambda: manager.placement("db") == {"w2": 1}, 60)
     wait_for_copies(lab, "db", w2="first newer again")
-    manager.es("volume", "abandon", "db", "--node", "w1")
-    wait_for_copies(lab, "db", w2="first newer again again")
 
 
 def test_mirror_after_the_backup(lab):
-    """A surviving mirror is newer than the backup, and is offered instead."""
+    """The backup has no stamp, because the mirror is from after it. So the mirror may be newer, and is offered instead."""
     manager = lab["n2"]
     manager.es("node", "rm", "--force", "n1")
     lab.backup = back_up(manager)
@@ -128,7 +130,7 @@ def test_mirror_after_the_backup(lab):
     remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w1 has a mirror that may be newer")
     wait_for_pending(manager, "db", "volume promote db")
     manager.es("volume", "promote", "db")
-    wait_for_copies(lab, "db", w1="first newer again again mirrored again")
+    wait_for_copies(lab, "db", w1="first newer again mirrored again")
 
 
 def test_all_boards_are_lost(lab):

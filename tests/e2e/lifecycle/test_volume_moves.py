@@ -185,15 +185,15 @@ def test_copied_card_and_returning_owner(lab):
     files = start_on(lab, "w1", "kept", MIRRORED,
                      program=("--constraint", "node.role==worker", "--stop-signal", "KILL", "busybox", "sleep", "1d"))
 
-    def write(board, name):
+    def write(board, name, timeout_s=30):
         (files_of(board, "kept") / name).write_text(name)
-        return wait_for(f"{name} in the mirror", lambda: [one for one, path in mirrors_with(lab, name).items() if path.read_text()], 30)
+        return wait_for(f"{name} in the mirror", lambda: [one for one, path in mirrors_with(lab, name).items() if path.read_text()], timeout_s)
     write(owner, "first")
     wait_for_mirror(lab, "kept")
     owner.power_off()
     subprocess.run("cp -a volumes copy && rm -r volumes && mv copy volumes", shell=True, check=True, cwd=owner.data_dir)
     owner.power_on()
-    assert write(owner, "second") == ["w2"]
+    assert write(owner, "second", 60) == ["w2"]  # After a power cut, the mirror is held until the task has run for 30 s.
     inode = files.stat().st_ino
     with unplugged(owner):
         wait_for("the promotion", lambda: manager.call("volume", "promote", "kept").returncode == 0, 60, 1)

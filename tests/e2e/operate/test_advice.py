@@ -1,4 +1,4 @@
-"""Each test causes a problem, runs the command that `status` prints for it, and sees that it helps.
+"""Each test causes a problem, runs the command that `status` prints for it through a context of two boards, and sees that it helps.
 
 Problems that take long to cause have their advice followed in the tests that cause them (tests/lib/advice.py).
 """
@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from lib.advice import follow_advice
+from lib import advice
 from lib.devices import mount_device_directory
 from lib.outages import placing_on
 from lib.programs import SLEEPER, shell
@@ -20,7 +20,12 @@ pytestmark = pytest.mark.usefixtures("empty_cluster")
 @pytest.fixture(scope="module")
 def lab(lab):
     lab.form(("m1",), ("w1",))
+    lab.context = advice.Context(lab, [lab["w1"], lab["m1"]])
     return lab
+
+
+def follow_advice(board, kind, name, **options):
+    return advice.follow_advice(board, kind, name, on=board.lab.context, **options)
 
 
 def create(lab, name, *words):

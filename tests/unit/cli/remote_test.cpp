@@ -176,7 +176,7 @@ TEST_CASE("a command that changes one board does not choose among several") {
   User::run("context create home ssh://pi@a ssh://pi@b");
   for (const std::string line :
        {"init", "join x", "leave", "shutdown", "unlock", "bundle apply x", "volume create",
-        "volume prune", "volume rm x", "pull x", "tag x y", "image prune", "rmi x"}) {
+        "volume prune", "pull x", "tag x y", "image prune", "rmi x"}) {
     CAPTURE(line);
     CHECK(User::run("--context home " + line)
               .ends_with("` acts on one board, but the context home has 2; select one, for example "

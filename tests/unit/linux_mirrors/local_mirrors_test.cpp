@@ -205,7 +205,9 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mi
     a.local->change({Change::Kind::kDemote, kMirror, "db"});
     a.await(repeat == 0 ? " mirrors:1 volumes:0" : " mirrors:1");
   }
-  CHECK(b.store.find("db").value() == Volume{"db", volume.labels, {}, WallTime{5}});
+  Volume moved = b.store.find("db").value();
+  CHECK(std::exchange(moved.record, {}).lineage.data == volume.record.lineage.data);
+  CHECK(moved == Volume{"db", volume.labels, {}, WallTime{5}});
   CHECK(describe_tree(b.store.data_path("db")) == data);
   a.restart();
   CHECK(a.mirrors.at(0).is_complete);

@@ -130,7 +130,9 @@ TEST_CASE("the summary has all named volumes, or fails") {
   const auto all = disk.store.summarize();
   REQUIRE(all->size() == 3);
   CHECK(!all->at(0).is_bindable);
-  CHECK(all->at(1) == VolumeSummary{"db", created, true});
+  VolumeSummary db = all->at(1);
+  CHECK(std::exchange(db.record, {}).lineage.data != 0);
+  CHECK(db == VolumeSummary{"db", created, true});
   CHECK(all->at(2) == VolumeSummary{"torn", {}, true});
 
   std::filesystem::create_symlink("loop", disk.path() + "/volumes/loop");

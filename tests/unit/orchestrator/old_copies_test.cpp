@@ -1,15 +1,17 @@
 // Which old copies the leader deletes, and whose report of a damage it believes.
 
-#include "core/orchestrator/old_copies.h"
+#include "core/volumes/old_copies.h"
 
 #include <doctest.h>
 
 #include "core/base/text.h"
-#include "core/orchestrator/volume_inventory.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/inventory.h"
 
 namespace es::orchestrator {
 namespace {
+
+using namespace volumes;
 
 // The volume "db" has a mirror on kHolder.
 struct SiteWithMirror {

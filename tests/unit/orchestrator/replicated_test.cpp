@@ -322,7 +322,7 @@ TEST_CASE("history: when the tables are half full no slot keeps more than the us
   state::Draft draft(cluster.tables());
   const state::Liveness liveness;
   Prng prng(1);
-  Round round{draft, liveness, cluster.now(), {}, prng};
+  Round round{{draft, liveness, cluster.now(), {}, prng}};
   for (size_t i = 0; i <= state::kMaxRows / 2; ++i) {
     Task task = new_task(round, cluster.service("web"), {cluster.service("web").id, 1, NodeId()},
                          TaskState::kShutdown);

@@ -7,16 +7,24 @@
 #include "core/allocator/address_pool.h"
 #include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/restore.h"
 #include "core/orchestrator/node_names.h"
-#include "core/orchestrator/volume_inventory.h"
 #include "core/placement/volume_constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/binding.h"
+#include "core/volumes/inventory.h"
+#include "core/volumes/restore_target.h"
+#include "core/volumes/rivals.h"
+#include "core/volumes/transitions.h"
+#include "tests/sim/copy_invariants.h"
 #include "tests/unit/orchestrator/small_cluster.h"
 
 namespace es::orchestrator {
 namespace {
+
+using namespace volumes;
 
 // In the backup, slot 1 of `db` runs on `old`, with the volume `data`. `fresh` is the new manager.
 struct RestoredTables {
@@ -56,8 +64,30 @@ struct RestoredTables {
     stale.node_id = kOld;
     draft.put(stale);
     if (!has_volume) return;
-    state::bind_volumes(draft, service, stale);
-    record_inventory(draft, kOld, {{"data", kCreated}}, prng);
+    volumes::bind_volumes(draft, service, stale);
+    record_inventory(draft, kOld, {original()}, prng);
+    VolumeCopy saved = *state::copy_on(draft, "data", kOld);
+    saved.is_provisional = true;
+    draft.put(saved);
+  }
+
+  // Returns the report of a volume `data` that this slot of `db` has opened.
+  VolumeSummary copy(Lineage lineage, uint64_t slot = 1,
+                     WallTime created_at = WallTime{200}) const {
+    VolumeSummary volume{"data", created_at};
+    volume.stamp = lineage.stamp;
+    volume.record = {std::move(lineage), {copy_user_of(task(0, 0, slot))}};
+    return volume;
+  }
+  VolumeSummary original(uint64_t stamp = 5) const {
+    return copy({1, {10}, true, stamp}, 1, kCreated);
+  }
+  VolumeSummary descendant() const { return copy({1, {11, 10}, true}); }
+  VolumeSummary stranger(uint64_t slot = 1) const { return copy({2, {20}, true}, slot); }
+  static Lineage saved_lineage() { return {1, {10}, false, 5}; }
+  bool is_set_aside(NodeId node) const {
+    const auto row = state::copy_on(draft, "data", node);
+    return row && row->state == CopyState::kAbandoned && row->set_aside->verdict;
   }
 
   Task task(uint64_t number, uint32_t host, uint64_t slot = 1) const {
@@ -69,6 +99,7 @@ struct RestoredTables {
   }
   void report(NodeId node, std::vector<Task> tasks, std::vector<VolumeSummary> volumes = {}) {
     record_survivor(draft, node, {std::move(tasks), {}, {std::move(volumes)}}, prng);
+    CHECK(sim::check_copies(draft, "data").ok());
   }
   bool should_run(const Task& one) const {
     return draft.task(one.id) && draft.task(one.id)->desired_state == TaskState::kRunning;
@@ -84,6 +115,7 @@ struct RestoredTables {
   // The volume has 20 MB. A disk has 100 MB, of which `available_mb` are free; by default, all.
   Result<RestoreTarget> target(const std::map<NodeId, int64_t>& available_mb = {}) const {
     RestoreRequest request{"data", kOld, "old", kFresh, {{"data", 20'000'000}}};
+    request.saved["data"] = saved_lineage();
     for (const auto& node : draft.nodes()) {
       const int64_t free_mb = available_mb.contains(node->id) ? available_mb.at(node->id) : 100;
       request.disks[node->id] = {100'000'000, free_mb * 1'000'000};
@@ -103,9 +135,14 @@ struct RestoredTables {
   void restore_data_to_fresh() {
     report(kFresh, {});
     REQUIRE((target().value_or({}).node == kFresh));
-    CHECK(restore_volume({"data", kOld, kFresh}, draft).error().code == Errc::kNotFound);
-    record_inventory(draft, kFresh, {{"data", WallTime{900}}}, prng);
-    REQUIRE(restore_volume({"data", kOld, kFresh}, draft).ok());
+    size_t state_bytes = 0;
+    const auto bind = [&] {
+      return execute(RestoreVolume{"data", kOld, kFresh}, draft, {{}, {}, prng, state_bytes});
+    };
+    CHECK(bind().error().code == Errc::kNotFound);
+    record_inventory(draft, kFresh, {copy(saved_lineage(), 1, WallTime{900})}, prng);
+    REQUIRE(bind().ok());
+    CHECK((target()->step == RestoreStep::kNone));
   }
   void release(const char* node) {
     size_t state_bytes = 0;
@@ -130,8 +167,6 @@ TEST_CASE("a task from after the backup is adopted if it fits its service") {
       {"the same specification", [](RT&, Task&) {}, true},
       {"the address of a task that has ended since",
        [](RT& restored, Task& task) { task.addresses = restored.stale.addresses; }, true},
-      {"a later specification", [](RT&, Task& task) { task.spec.own().container.image = "other"; },
-       false},
       {"a later service", [](RT&, Task& task) { task.service_id = ServiceId{{4, 2}}; }, false},
       {"no slot", [](RT&, Task& task) { task.slot = 0; }, false},
       {"an address outside the network", [](RT&, Task& task) { task.addresses[0].address = 1; },
@@ -162,6 +197,26 @@ TEST_CASE("a task from after the backup is adopted if it fits its service") {
   }
 }
 
+TEST_CASE("a task with a later specification is held, and the tables keep that of the backup") {
+  RT restored(true);
+  Task later = restored.task(2, 6);
+  later.spec.own().container.image = "other";
+  later.status.container.container_id = "2";
+  SUBCASE("its slot is free") {
+    restored.report(RT::kOld, {later}, {restored.original()});
+    REQUIRE(restored.should_run(later));
+    CHECK(restored.draft.task(later.id)->is_held);
+    CHECK((*restored.draft.task(later.id)->spec == *restored.stale.spec));
+    CHECK(restored.placement().find("another image has opened volume data") != std::string::npos);
+  }
+  SUBCASE("another board runs its slot") {
+    restored.report(RT::kOld, {restored.stale}, {restored.original()});
+    restored.report(RT::kOther, {later});
+    CHECK_FALSE(restored.should_run(later));
+    CHECK(restored.should_run(restored.stale));
+  }
+}
+
 TEST_CASE("a task of the backup has ended if a surviving task has its host port") {
   RestoredTables rig(false, 2);
   rig.service.spec.endpoint.emplace().ports = {{"", PortProtocol::kTcp, 80, 0, PublishMode::kHost}};
@@ -186,66 +241,116 @@ TEST_CASE("a task of the backup stays only if its node still has it") {
 TEST_CASE("a volume that is where the backup has it keeps its task, and is not restored") {
   RT restored(true);
   const Task later = restored.task(2, 6);
-  restored.report(RT::kOld, {later}, {{"data", RT::kCreated}});
+  restored.report(RT::kOld, {later}, {restored.original()});
   CHECK(restored.should_run(later));
   CHECK(restored.placement() == "old");
   CHECK(restored.target().error().message == "that board still has it");
 }
 
-TEST_CASE("a volume that has another owner than in the backup makes its task wait") {
-  enum class Old { kLost, kHasNone, kHasOne };
-  for (const Old old : {Old::kLost, Old::kHasNone, Old::kHasOne}) {
-    for (const bool is_old_first : {true, false}) {
+TEST_CASE("the records decide between the copy of the backup and that of another board") {
+  enum class Old : uint8_t { kLost, kHasNone, kHasOne, kRunsIt };
+  const struct {
+    const char* name;
+    std::function<VolumeSummary(const RT&)> other;
+    std::array<const char*, 4> placements;  // by Old; empty: the user must choose
+  } cases[] = {
+      {"a descendant", &RT::descendant, {"other", "other", "other", "other"}},
+      {"an ancestor",
+       [](const RT& rig) { return rig.copy({1, {}, false}); },
+       {"old", nullptr, "old", "old"}},
+      {"a diverged copy",
+       [](const RT& rig) { return rig.copy({1, {12}, true}); },
+       {"", "", "", "old"}},
+      {"new data for the slot", [](const RT& rig) { return rig.stranger(); }, {"", "", "", "old"}},
+      {"a copy without a record",
+       [](const RT&) { return VolumeSummary{"data", WallTime{200}}; },
+       {"", "", "", "old"}}};
+  for (const auto& one : cases) {
+    for (const Old old : {Old::kLost, Old::kHasNone, Old::kHasOne, Old::kRunsIt}) {
+      CAPTURE(one.name);
       CAPTURE(static_cast<int>(old));
-      CAPTURE(is_old_first);
       RT restored(true);
-      const auto report_old = [&] {
-        if (old == Old::kHasNone) restored.report(RT::kOld, {});
-        if (old == Old::kHasOne)
-          restored.report(RT::kOld, {restored.stale}, {{"data", RT::kCreated}});
-      };
+      if (old == Old::kHasNone) restored.report(RT::kOld, {});
+      if (old == Old::kHasOne) restored.report(RT::kOld, {}, {restored.original()});
+      if (old == Old::kRunsIt) restored.report(RT::kOld, {restored.stale}, {restored.original()});
       const Task later = restored.task(2, 6);
-      if (is_old_first) report_old();
-      restored.report(RT::kOther, {later}, {{"data", WallTime{200}}});
-      if (!is_old_first) report_old();
-      if (old == Old::kHasNone) record_inventory(restored.draft, RT::kOld, {}, restored.prng);
-
-      CHECK_FALSE(restored.should_run(later));
-      CHECK_FALSE(restored.should_run(restored.stale));
-      CHECK(restored.placement() ==
-            "volume data is on old according to the backup" +
-                std::string(old == Old::kHasNone ? ", but is no longer there" : "") +
-                "; other has a copy that may be newer; to use that one, and lose what only the "
-                "first has, run `edgeswarm volume "
-                "abandon data --node old`");
-      CHECK_FALSE(restored.target().ok());
-      const bool keeps_old = old == Old::kHasOne && is_old_first;
-      restored.release(keeps_old ? "other" : "old");
-      CHECK(restored.placement() == (keeps_old ? "old" : "other"));
+      restored.report(RT::kOther, {later}, {one.other(restored)});
+      const char* const expected = one.placements.at(static_cast<size_t>(old));
+      const std::string placement = restored.placement();
+      CHECK(restored.should_run(later) == (placement == "other"));
+      if (expected == nullptr) {
+        CHECK(placement.find("no longer there") != std::string::npos);
+      } else if (*expected != 0) {
+        CHECK(placement == expected);
+        CHECK(restored.is_set_aside(RT::kOther) == (placement == "old"));
+        CHECK(restored.is_set_aside(RT::kOld) == (placement == "other" && old >= Old::kHasOne));
+      } else {
+        CHECK(placement.find("the copy on old, run `edgeswarm volume abandon data --node other`") !=
+              std::string::npos);
+        CHECK(placement.find("the copy on other, run `edgeswarm volume abandon data --node old`") !=
+              std::string::npos);
+        CHECK_FALSE(restored.should_run(restored.stale));
+        CHECK_FALSE(restored.target().ok());
+        restored.release("old");
+        CHECK(restored.placement() == "other");
+      }
     }
   }
+}
+
+TEST_CASE("the old owner is set aside if it reports after its descendant") {
+  RT restored(true);
+  restored.report(RT::kOther, {}, {restored.descendant()});
+  restored.report(RT::kOld, {restored.stale}, {restored.original(9)});
+  CHECK(restored.placement() == "other");
+  CHECK(restored.is_set_aside(RT::kOld));
+  CHECK_FALSE(restored.should_run(restored.stale));
+}
+
+TEST_CASE("a descendant does not win on a board that the constraints exclude") {
+  RT restored(true);
+  restored.service.spec.task.own().placement.constraints = {"node.hostname!=other"};
+  restored.draft.put(restored.service);
+  restored.report(RT::kOld, {}, {restored.original()});
+  restored.report(RT::kOther, {}, {restored.descendant()});
+  CHECK(restored.placement().find("has two copies since the restore") != std::string::npos);
+}
+
+TEST_CASE("the backup replaces a volume whose card has gone back in time") {
+  RT restored(true);
+  restored.report(RT::kOld, {}, {restored.original(4)});
+  CHECK((restored.target()->step == RestoreStep::kReplace && restored.target()->node == RT::kOld));
 }
 
 TEST_CASE("a volume that its owner no longer has is not created empty") {
   RT restored(true);
   restored.report(RT::kOld, {});
   record_inventory(restored.draft, RT::kOld, {}, restored.prng);
-  CHECK(restored.placement().find("no longer there; to start without its data") !=
-        std::string::npos);
+  CHECK(restored.placement().find("is no longer there") != std::string::npos);
   CHECK(finish_restore(restored.draft)->warnings.size() == 1);
 }
 
-TEST_CASE("a mirror on a surviving board goes before the data in the backup") {
-  for (const bool is_complete : {true, false}) {
+TEST_CASE("a mirror on a surviving board goes before the backup only if it is newer") {
+  const struct {
+    bool is_complete;
+    Lineage lineage;
+    const char* outcome;
+  } cases[] = {
+      {true, {1, {10}, false, 6}, "promote"}, {true, {1, {11, 10}, false, 1}, "promote"},
+      {true, {1, {10}, false, 5}, "import"},  {true, {1, {10}, false, 4}, "import"},
+      {false, {1, {10}, false, 6}, "import"}, {true, {}, "other has a mirror that may be newer"}};
+  for (const auto& one : cases) {
     RT restored(true);
     restored.report(RT::kFresh, {});
-    const wire::VolumeInventory inventory{
-        {}, {{VolumeMirrorId{{6, 1}}, "data", is_complete}}, {}, true};
+    wire::VolumeInventory inventory{
+        {}, {{VolumeMirrorId{{6, 1}}, "data", one.is_complete}}, {}, true};
+    inventory.mirrors[0].record.lineage = one.lineage;
     record_survivor(restored.draft, RT::kOther, {{}, {}, inventory}, restored.prng);
     const auto target = restored.target();
-    CHECK(target.ok() != is_complete);
-    if (is_complete)
-      CHECK(target.error().message.starts_with("other has a mirror that may be newer"));
+    const std::string outcome = !target.ok()                            ? target.error().message
+                                : target->step == RestoreStep::kPromote ? "promote"
+                                                                        : "import";
+    CHECK_MESSAGE(outcome.starts_with(one.outcome), outcome, one.lineage.stamp);
   }
 }
 
@@ -254,7 +359,7 @@ TEST_CASE("a mirror from after the backup is left to be set aside when the old o
   const wire::VolumeInventory inventory{{}, {{VolumeMirrorId{{6, 1}}, "data", true}}, {}, true};
   record_survivor(restored.draft, RT::kOther, {{}, {}, inventory}, restored.prng);
   REQUIRE(state::copy_on(restored.draft, "data", RT::kOld)->mirrors.size() == 1);
-  restored.report(RT::kOld, {}, {{"data", RT::kCreated}});
+  restored.report(RT::kOld, {}, {restored.original()});
   CHECK(state::copy_on(restored.draft, "data", RT::kOld)->mirrors.empty());
 }
 
@@ -262,7 +367,7 @@ TEST_CASE("a task on a copy that was abandoned after the restore is not adopted"
   RT restored(true);
   restored.release("old");
   const Task late = restored.task(2, 6);
-  restored.report(RT::kOld, {late}, {{"data", RT::kCreated}});
+  restored.report(RT::kOld, {late}, {restored.original()});
   CHECK_FALSE(restored.should_run(late));
 }
 
@@ -320,10 +425,10 @@ TEST_CASE("a name brings the labels of a lost board, but not its place among the
   }
 }
 
-TEST_CASE("the copy of another replica is no dispute") {
+TEST_CASE("the copy of another replica is no rival") {
   RT restored(true, 2);
   const Task second = restored.task(2, 6, 2);
-  restored.report(RT::kOther, {second}, {{"data", WallTime{200}}});
+  restored.report(RT::kOther, {second}, {restored.stranger(2)});
   CHECK(restored.should_run(second));
   CHECK(restored.placement() == "old");
 }
@@ -332,12 +437,12 @@ TEST_CASE("a slot that has moved to the bound copy of another replica waits for 
   RT restored(true, 2);
   Task second = restored.task(2, 6, 2);
   second.node_id = RT::kOther;
-  state::bind_volumes(restored.draft, restored.service, second);
-  record_inventory(restored.draft, RT::kOther, {{"data", WallTime{200}}}, restored.prng);
+  volumes::bind_volumes(restored.draft, restored.service, second);
+  record_inventory(restored.draft, RT::kOther, {restored.stranger(2)}, restored.prng);
   const Task first = restored.task(3, 7);
-  restored.report(RT::kOther, {first}, {{"data", WallTime{200}}});
+  restored.report(RT::kOther, {first}, {restored.stranger(1)});
   CHECK_FALSE(restored.should_run(first));
-  CHECK(restored.placement().find("other has a copy that may be newer") != std::string::npos);
+  CHECK(restored.placement().find("has two copies since the restore") != std::string::npos);
   restored.release("old");
   CHECK(restored.placement() == "other");
 }
@@ -346,35 +451,42 @@ TEST_CASE("a task that is not adopted binds no copy on a node where its service 
   RT restored(true, 2);
   restored.service.spec.task.own().placement.constraints = {"node.hostname!=other"};
   restored.draft.put(restored.service);
-  restored.report(RT::kOther, {restored.task(2, 6, 2)}, {{"data", WallTime{200}}});
+  restored.report(RT::kOther, {restored.task(2, 6, 2)}, {restored.stranger(2)});
   CHECK((state::copy_on(restored.draft, "data", RT::kOther)->state == CopyState::kUnbound));
 }
 
-TEST_CASE("restored data is used until the board with the original returns") {
-  for (const bool has_joined_again : {false, true}) {
-    RT restored(true);
-    restored.restore_data_to_fresh();
-    CHECK(restored.placement() == "fresh");
-    CHECK(finish_restore(restored.draft)->warnings.empty());
-    Task running = restored.task(2, 6);
-    running.node_id = RT::kFresh;
-    restored.draft.put(running);
+TEST_CASE("the original displaces restored data only until a task has opened that") {
+  for (const bool is_opened : {false, true}) {
+    for (const bool has_joined_again : {false, true}) {
+      CAPTURE(is_opened);
+      CAPTURE(has_joined_again);
+      RT restored(true);
+      restored.restore_data_to_fresh();
+      CHECK(restored.placement() == "fresh");
+      CHECK(finish_restore(restored.draft)->warnings.empty());
+      Task running = restored.task(2, 6);
+      running.node_id = RT::kFresh;
+      if (!is_opened) running.status.state = TaskState::kPreparing;
+      restored.draft.put(running);
+      confirm_if_in_use(restored.draft, *state::copy_on(restored.draft, "data", RT::kFresh));
 
-    if (has_joined_again)
-      record_inventory(restored.draft, RT::kOther, {{"data", RT::kCreated}}, restored.prng);
-    else
-      restored.report(RT::kOld, {restored.stale}, {{"data", RT::kCreated}});
-    CHECK_FALSE(restored.should_run(running));
-    CHECK_FALSE(restored.should_run(restored.stale));
-    CHECK(restored.placement().starts_with("volume data was restored from the backup to fresh; "));
-    restored.release("fresh");
-    CHECK(restored.placement() == (has_joined_again ? "other" : "old"));
+      restored.report(RT::kOther, {});
+      if (has_joined_again)
+        record_inventory(restored.draft, RT::kOther, {restored.original()}, restored.prng);
+      else
+        restored.report(RT::kOld, {restored.stale}, {restored.original()});
+      CHECK(restored.should_run(running) == is_opened);
+      CHECK(restored.placement() == (is_opened ? "fresh" : has_joined_again ? "other" : "old"));
+      CHECK(restored.is_set_aside(!is_opened         ? RT::kFresh
+                                  : has_joined_again ? RT::kOther
+                                                     : RT::kOld));
+    }
   }
 }
 
 TEST_CASE("a restore on the board that had a volume uses that volume") {
   RT restored(true);
-  restored.report(RT::kFresh, {}, {{"data", RT::kCreated}});
+  restored.report(RT::kFresh, {}, {restored.original()});
   CHECK(restored.placement() == "fresh");
   CHECK_FALSE(restored.target().ok());
 }

@@ -1,14 +1,16 @@
 // States of a move or a promotion that last too briefly for a scenario.
 
-#include "core/orchestrator/volume_moves.h"
+#include "core/volumes/moves.h"
 
 #include <doctest.h>
 
-#include "core/orchestrator/volume_inventory.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/inventory.h"
 
 namespace es::orchestrator {
 namespace {
+
+using namespace volumes;
 
 // The volume "data" has two complete mirrors.
 struct MirroredCopy {

@@ -58,6 +58,8 @@ Result<int> volume_export(Call& call);
 Result<int> volume_import(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
+Result<int> volume_inspect(Call& call);
+Result<int> volume_rm(Call& call);
 Result<int> volume_abandon(Call& call);
 Result<int> volume_restore(Call& call);
 Result<int> volume_move(Call& call);

@@ -105,9 +105,10 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
   if (!listed.end.error.empty()) return unavailable(backup::incomplete_text(listed));
   warn_of_incomplete_parts(console, {listed});
   const auto volume = std::ranges::find(listed.part.volumes, name, &backup::SavedVolume::name);
-  return backup::RestoreSource{name, volume->labels, [&file, &listed, volume] {
-                                 return backup::open_volume(file, listed, *volume);
-                               }};
+  return backup::RestoreSource{
+      name, volume->labels,
+      [&file, &listed, volume] { return backup::open_volume(file, listed, *volume); },
+      volume->record};
 }
 
 // `words`: the backup, and the volumes.

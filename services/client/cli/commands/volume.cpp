@@ -214,10 +214,13 @@ Result<int> volume_abandon(Call& call) {
   std::string node;
   Syntax syntax(call, {"volume abandon shop_db", "volume abandon --node pi-2 shop_db"});
   syntax.text(node, "node", "NODE", "The node whose copy to abandon, if there are several");
+  bool is_forced = false;
+  syntax.flag(is_forced, "f,force", "Abandon the copy even if a task runs with it");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  return change_volume(call, names.front(), "/abandon" + query({{"node", node}}));
+  return change_volume(call, names.front(),
+                       "/abandon" + query({{"node", node}, {"force", is_forced ? "1" : ""}}));
 }
 
 // `volume export` and `volume import`

@@ -18,6 +18,7 @@ enum class CommandScope {
   kStatus,        // the same, but it sends nothing, and another board is better than none
   kReadsBoard,    // the result depends on the board, so the user is told which it is
   kChangesBoard,  // the user must say which board
+  kFindsBoard,    // a manager finds the board, but the one board of a context may be a worker
   kLocal,         // contexts do not apply
   kEachBoard,     // the command visits the boards of the context itself
   kEachNode,      // the command asks all nodes of the cluster (node_query.h)
@@ -29,10 +30,11 @@ CommandScope scope_of(const Command& command) {
       {CommandScope::kChangesBoard,
        "init,join,leave,restore,shutdown,swarm unlock,bundle apply,volume create,volume "
        "prune,"
-       "volume rm,volume unfence,node unfence,image pull,image tag,image prune,image rm"},
+       "volume unfence,node unfence,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
        "info,version,image ls,image inspect,image history,image save,"
-       "volume ls,volume inspect"},
+       "volume ls"},
+      {CommandScope::kFindsBoard, "volume inspect,volume rm"},
       {CommandScope::kStatus, "status"},
       {CommandScope::kEachBoard, "doctor"},
       {CommandScope::kEachNode, "container ls,container stats,system df"},
@@ -64,7 +66,7 @@ Status check_only_board(const Call& call, const std::string& context, const Clus
   const Result<SelectedBoard> board = find_manager(context, NewHostKeys::kChecked);
   if (board.ok() && board->refusal.empty()) return {};
   if (board.ok() && board->is_foreign) return unavailable(board->refusal);
-  if (scope != CommandScope::kChangesBoard) return {};
+  if (scope != CommandScope::kChangesBoard && call.command.name != "volume rm") return {};
   // Some commands work without a daemon, and the others report the error themselves.
   if (!board.ok()) return pin.knows_host_key(call.endpoint) ? Status() : board.error();
   return confirm_unproven(call, context, pin.knows_host_key(call.endpoint));

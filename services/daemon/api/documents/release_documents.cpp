@@ -125,7 +125,7 @@ void find_stalls(const state::Draft& draft, const StackRelease& release, WallTim
 
 std::string forward_text(const state::Draft& draft, const StackRelease& release) {
   std::string first_cause;
-  for (const auto& one : orchestrator::releases_of(draft, release.stack)) {
+  for (const auto& one : state::releases_of(draft, release.stack)) {
     if (one->number == release.restored_number) first_cause = " (" + one->cause + ")";
   }
   return "release " + std::to_string(release.restored_number) + " has failed" + first_cause +
@@ -157,7 +157,7 @@ Result<schema::ReleaseProgress> release_progress(const Backends& backends,
   for (const auto& [name, newest] : orchestrator::newest_releases(draft)) {
     if (!stack.empty() && name != stack) continue;
     state::Ref<StackRelease> release;
-    for (const auto& one : orchestrator::releases_of(draft, name)) {
+    for (const auto& one : state::releases_of(draft, name)) {
       if (one->origin.request_id == request_id) release = one;
     }
     if (!release) continue;
@@ -185,7 +185,7 @@ Result<schema::ReleaseProgress> release_progress(const Backends& backends,
 
 std::vector<schema::Release> release_history(const Backends& backends, const std::string& stack) {
   const state::Draft draft(*backends.cluster.tables());
-  const Releases releases = orchestrator::releases_of(draft, stack);
+  const Releases releases = state::releases_of(draft, stack);
   std::vector<schema::Release> list;
   for (const state::Ref<StackRelease>& one : releases) {
     list.push_back({one->number, one->meta.created_at, one->phase, was_rolled_back(releases, *one),

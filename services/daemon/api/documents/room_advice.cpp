@@ -4,10 +4,10 @@
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
-#include "core/orchestrator/volume_moves.h"
 #include "core/scheduler/ranking.h"
 #include "core/scheduler/room_plan.h"
 #include "core/state/reservations.h"
+#include "core/volumes/moves.h"
 #include "services/daemon/api/views.h"
 
 namespace es::daemon::api {
@@ -55,15 +55,15 @@ void advise_move(const Draft& draft, const state::Liveness& liveness,
                  int64_t memory_bytes, RoomAdvice& advice) {
   if (request.volumes.copies.empty()) return;
   const Ref<VolumeCopy> copy = request.volumes.copies.front();
-  const orchestrator::VolumeCopies copies = orchestrator::mounted_together(draft, copy);
-  if (!orchestrator::check_movable(draft, liveness, copies).ok()) return;
-  const orchestrator::OwnerCheck owners(draft, liveness, copies);
+  const volumes::VolumeCopies copies = volumes::mounted_together(draft, copy);
+  if (!volumes::check_movable(draft, liveness, copies).ok()) return;
+  const volumes::OwnerCheck owners(draft, liveness, copies);
   const Candidate* best = nullptr;
   for (const Candidate& one : candidates.all()) {
     if (one.node->description.resources.memory_bytes > memory_bytes &&
         (best == nullptr ||
          scheduler::memory_load(request.task, one) < scheduler::memory_load(request.task, *best)) &&
-        orchestrator::why_not_owner(draft, liveness, copies, owners, *one.node).empty())
+        volumes::why_not_owner(draft, liveness, copies, owners, *one.node).empty())
       best = &one;
   }
   if (best == nullptr) return;

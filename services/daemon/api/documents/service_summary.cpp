@@ -244,6 +244,10 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
     out.ports.push_back({port.published, port.protocol, port.mode});
   out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
   out.is_suspended = is_suspended(service);
+  out.held = std::ranges::count_if(tasks, [](const Task& task) {
+    return task.is_held && task.desired_state <= TaskState::kRunning;
+  });
+  if (out.held > 0) out.stack = label_value(service.spec.labels, kStackLabel);
   if (!is_scaled_to_zero(service)) {
     count_slots(out, tasks, backends.cluster);
     count_recurring(out, service, backends);

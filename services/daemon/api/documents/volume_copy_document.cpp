@@ -1,8 +1,8 @@
 #include "services/daemon/api/documents/volume_copy_document.h"
 
-#include "core/orchestrator/old_copies.h"
-#include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/moves.h"
+#include "core/volumes/old_copies.h"
 
 namespace es::daemon::api {
 
@@ -24,7 +24,9 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
   for (const auto& other : tables.copies_named(name)) {
     const std::optional<PastFailover>& past =
         copy.is_old_copy() ? other->failed_over : copy.failed_over;
-    if (!past || past->old_copy != (copy.is_old_copy() ? copy.name : set_aside_name(*other)))
+    // A board that was removed will not bring its copy.
+    if (!past || !tables.node(other->node_id) ||
+        past->old_copy != (copy.is_old_copy() ? copy.name : set_aside_name(*other)))
       continue;
     out.failed_over_from = past->hostname;
     if (past->fault != DiskFault::kNone && !copy.is_absent()) out.fault = past->fault;
@@ -42,7 +44,7 @@ bool is_sound_copy(const state::Draft& draft, const VolumeCopy& old) {
 std::vector<std::string> copies_in_the_way(const state::Draft& draft, const VolumeMirror& mirror) {
   constexpr size_t kMaxNames = 2 * kMaxVolumesPerMove;
   std::vector<std::string> names;
-  if (!orchestrator::needs_room(draft, mirror)) return names;
+  if (!volumes::needs_room(draft, mirror)) return names;
   for (const auto& copy : draft.copies_on(mirror.node_id)) {
     if (copy->is_old_copy() && !copy->is_discarded() && !is_sound_copy(draft, *copy))
       names.push_back(copy->name);
@@ -61,22 +63,11 @@ void add_sound_copies(const state::Draft& draft, const VolumeCopy& kept,
     if (std::ranges::count(damaged->sound_copies, kept.id) == 0) continue;
     if (copies.size() > 1 || damaged->state != CopyState::kBound)
       out.damaged_node = state::hostname_of(draft, *damaged);
-    for (const auto& member : orchestrator::mounted_together(draft, damaged)) {
+    for (const auto& member : volumes::mounted_together(draft, damaged)) {
       if (const auto sound = state::sound_copy_of(draft, *member))
         out.sound_copies[member->name] = sound->name;
     }
   }
-}
-
-// A volume that has moved since is a new copy, and counts only after the next backup.
-bool is_in_last_backup(const state::Tables& tables, const VolumeCopy& copy) {
-  const auto cluster = tables.cluster();
-  if (!cluster || !cluster->backup || !cluster->backup->last_success) return false;
-  const BackupSpec& spec = cluster->backup->spec;
-  const BackupRun& run = *cluster->backup->last_success;
-  return spec.has_volumes && !copy.is_host_path() && !copy.is_old_copy() &&
-         (!copy.has_options || spec.has_bind_volumes) &&
-         copy.meta.created_at + run.duration <= run.ended_at;
 }
 
 }  // namespace
@@ -95,12 +86,13 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
     out.set_aside = copy.set_aside->reason;
     add_sound_copies(draft, copy, out);
     out.original_name = copy.set_aside->original_name;
+    if (copy.set_aside->verdict) out.kinship = copy.set_aside->verdict->kinship;
     if (copy.set_aside->damage) out.damage = state::damage_text(draft, *copy.set_aside->damage);
   }
   if (const auto kept = state::sound_copy_of(draft, copy))
     out.present_damage = state::damage_text(draft, *kept->set_aside->damage);
   out.has_options = copy.has_options;
-  out.is_in_backup = is_in_last_backup(tables, copy);
+  out.is_in_backup = tables.cluster() && state::is_in_last_backup(*tables.cluster(), copy);
   out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;
@@ -111,7 +103,7 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
       out.mirrors.push_back({one.id, one.node_id, state::hostname_of(draft, one.node_id),
                              one.is_complete, unless_empty(one.findings.full_read_reason),
                              one.findings.comparison, unless_empty(one.findings.difference),
-                             one.findings.is_of_owner, copies_in_the_way(draft, one)});
+                             one.findings.is_of_owner, copies_in_the_way(draft, one), one.is_held});
     }
   }
   add_failover(tables, copy, out);

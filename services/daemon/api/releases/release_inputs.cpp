@@ -68,7 +68,7 @@ std::optional<FormerImage> find_known_digest(const Call& call, const std::string
   };
   std::ranges::stable_partition(candidates,
                                 [&](const FormerImage& one) { return one.service != service; });
-  for (const ReleaseRef& release : orchestrator::releases_of(draft, stack)) {
+  for (const ReleaseRef& release : state::releases_of(draft, stack)) {
     if (release->phase == ReleasePhase::kSucceeded) std::ranges::for_each(release->services, add);
   }
   for (const state::Ref<Service>& other : orchestrator::services_of(draft, stack)) add(other->spec);

@@ -123,7 +123,7 @@ class ReleasePlanner {
     for (StackRelease& release : plan_.release.releases) name_images(release);
     ES_CHECK(try_command(plan_.release));
     for (const StackRelease& requested : plan_.release.releases)
-      describe(*orchestrator::releases_of(draft_, requested.stack).back());
+      describe(*state::releases_of(draft_, requested.stack).back());
     for (const auto& [stack, release] : orchestrator::newest_releases(draft_)) {
       if (release->is_removal()) describe(*release);
     }
@@ -222,7 +222,7 @@ class ReleasePlanner {
 
   // A release that fails returns to the last good one, which names its networks by ID.
   bool is_needed_for_rollback(const Network& network, const std::string& stack) const {
-    const ReleaseRef good = last_good_release(orchestrator::releases_of(draft_, stack));
+    const ReleaseRef good = last_good_release(state::releases_of(draft_, stack));
     return good && std::ranges::any_of(good->services, [&](const ServiceSpec& spec) {
              return is_attached_to(*spec.task, network.id.to_string());
            });

@@ -60,7 +60,7 @@ void add_steps_and_dependents(const StackRelease& release,
 
 std::vector<std::string> withhold_builds(const state::Draft& draft, const ReleaseInputs& inputs,
                                          StackRelease& release) {
-  const Releases earlier = orchestrator::releases_of(draft, release.stack);
+  const Releases earlier = state::releases_of(draft, release.stack);
   const ReleaseRef good = last_good_release(earlier);
   std::map<std::string, OfferedBuild> offered;
   std::map<std::string, ServiceSpec> withheld;

@@ -2,9 +2,9 @@
 // (docs/decisions/0056-backup-and-restore.md). The client encrypts and decrypts.
 
 #include "core/model/volume.h"
-#include "core/orchestrator/commands/restore.h"
 #include "core/state/bounds.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/restore_target.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/streams/socket_stream.h"
@@ -118,23 +118,19 @@ NodeId node_parameter(const Call& call, std::string_view name) {
 }
 
 Result<schema::RestorePlan> restore_plan(const state::Tables& tables,
-                                         const orchestrator::RestoreRequest& request,
-                                         WallTime created_at) {
+                                         const volumes::RestoreRequest& request) {
   const state::Draft draft(tables);
-  const auto old = state::copy_on(draft, request.name, request.from);
-  // The copy of the backup may be the result of an earlier restore.
-  const auto is_restored = [&](const auto& one) {
-    return one->replaced_created_at != WallTime{} && (!old || one == old) &&
-           one->created_at != created_at;
-  };
-  if (std::ranges::any_of(tables.copies_named(request.name), is_restored))
-    return schema::RestorePlan{{}, true, {}, true};
-  ES_TRY(const orchestrator::RestoreTarget target, orchestrator::restore_target(draft, request));
+  ES_TRY(const volumes::RestoreTarget target, volumes::restore_target(draft, request));
+  using enum volumes::RestoreStep;
   const auto node = tables.node(target.node);
   const auto copy = state::copy_on(draft, request.name, target.node);
   return schema::RestorePlan{node ? target.node.to_string() : "",
                              copy && copy->state == CopyState::kUnbound && copy->exists(),
-                             node ? node->description.hostname : "", false, target.wait_reason};
+                             node ? node->description.hostname : "",
+                             target.step == kNone,
+                             target.wait_reason,
+                             target.step == kPromote,
+                             target.step == kReplace};
 }
 
 void plan_restored_volume(const CallPtr& call) {
@@ -142,13 +138,14 @@ void plan_restored_volume(const CallPtr& call) {
   const auto plan = [call, query](wire::ReadingsByNode readings) {
     const state::Tables* const tables = call->cluster.tables();
     if (tables == nullptr) return call->fail(unavailable("this node is no longer a manager"));
-    orchestrator::RestoreRequest request{call->argument(0), query.from, query.from_name,
-                                         call->membership.status().node, query.size_bytes};
+    volumes::RestoreRequest request{
+        call->argument(0), query.from, query.from_name, call->membership.status().node,
+        query.size_bytes,  {},         query.saved,     query.is_requested};
     readings[request.manager] = call->host.readings(false);
     for (const auto& [id, one] : readings)
       request.disks[id] =
           one.volumes_disk.value_or(one.data_disk.value_or(wire::DiskReadings())).space();
-    ES_REPLY_TRY(const auto made, call, restore_plan(*tables, request, query.created_at));
+    ES_REPLY_TRY(const auto made, call, restore_plan(*tables, request));
     call->reply(json::write(made));
   };
   call->cluster.collect_readings(false, kDiskReadingsTimeout,
@@ -166,8 +163,9 @@ void replace_lost_node(const CallPtr& call) {
 void bind_restored_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
   ES_REPLY_CHECK(call, check_volume_name(name));
-  submit_for_warnings(call, orchestrator::RestoreVolume{name, node_parameter(*call, "from"),
-                                                        node_parameter(*call, "to")});
+  submit_for_warnings(
+      call, orchestrator::RestoreVolume{name, node_parameter(*call, "from"),
+                                        node_parameter(*call, "to"), call->flag("requested")});
 }
 
 void end_restore(const CallPtr& call) { submit_for_warnings(call, orchestrator::FinishRestore{}); }

@@ -2,12 +2,14 @@
 
 #include "core/base/utf8.h"
 #include "core/model/volume.h"
+#include "core/orchestrator/commands/volume_abandon.h"
 #include "services/daemon/api/access.h"
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/metrics.h"
 #include "services/daemon/api/routes/routes.h"
+#include "services/daemon/api/views.h"
 #include "services/shared/schema/admission.h"
 #include "services/shared/schema/checks.h"
 #include "services/shared/schema/join.h"
@@ -42,14 +44,19 @@ void remove_fence(const CallPtr& call) {
   call->membership.unfence(Call::then<void>(call, [call] { call->reply_empty(204); }));
 }
 
-// ?node= selects one of several copies.
+// ?node= selects one of several copies. A copy that is in use needs ?force=1.
 void abandon_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
   if (const Status valid = check_volume_name(name); !valid.ok() && !name.starts_with('/'))
     return call->fail(valid.error());
-  submit_for_warnings(
-      call, orchestrator::AbandonVolume{name.starts_with('/') ? normalized_path(name) : name,
-                                        std::string(call->query("node"))});
+  const orchestrator::AbandonVolume command{name.starts_with('/') ? normalized_path(name) : name,
+                                            std::string(call->query("node"))};
+  if (!call->flag("force")) {
+    ES_REPLY_CHECK(call,
+                   orchestrator::check_not_in_use(command, state::Draft(*call->cluster.tables()),
+                                                  liveness_of(call->cluster)));
+  }
+  submit_for_warnings(call, command);
 }
 
 // ?to= is the new node, and ?from= selects one of several copies. The response's ID is that of the

@@ -113,15 +113,12 @@ std::set<std::string> other_volume_names(const Backends& backends,
   return names;
 }
 
-// If the volume is missing here and bound to another node, adds that node and the remedy.
+// If the volume is missing here and bound to another node, adds that node.
 Error with_volume_location(const Backends& backends, const std::string& name, Error error) {
   if (error.code != Errc::kNotFound) return error;
   const std::string nodes = joined_with(bound_nodes(backends, name, false), ", ");
   if (nodes.empty()) return error;
-  error.message += " on this node; it is bound to " + nodes +
-                   ": run this command there. If that node is gone for good, `edgeswarm volume "
-                   "abandon " +
-                   name + "` lets its tasks start without the data";
+  error.message += " on this node; it is on " + nodes + ", where edgeswarm's own client finds it";
   return error;
 }
 
@@ -188,7 +185,9 @@ void inspect_volume(const CallPtr& call, ports::Volumes& volumes) {
   volumes.find(call->argument(0), [call](const Result<Volume>& found) {
     if (!found.ok())
       return call->fail(with_volume_location(*call, call->argument(0), found.error()));
-    call->reply(volume_document(*call, *found));
+    Json document = volume_document(*call, *found);
+    if (call->flag("record")) document["Record"] = json::write(found->record);  // for a backup
+    call->reply(document);
   });
 }
 

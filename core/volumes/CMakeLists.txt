@@ -1,0 +1,1 @@
+es_module(core_volumes DEPS placement state)

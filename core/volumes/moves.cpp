@@ -1,0 +1,192 @@
+#include "core/volumes/moves.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::volumes {
+namespace {
+
+using state::Ref;
+
+// The tasks of a job claim no volumes, but its next run needs all of them on one node.
+bool job_mounts_both(const state::Draft& draft, const std::string& first,
+                     const std::string& second) {
+  return std::ranges::any_of(draft.services(), [&](const Ref<Service>& service) {
+    const auto mounts = [&](const std::string& name) {
+      return std::ranges::any_of(service->spec.task->container.mounts, [&](const Mount& one) {
+        return one.is_volume() && one.source == name;
+      });
+    };
+    return service->spec.mode.replicated_job && mounts(first) && mounts(second);
+  });
+}
+
+// Prefers a node that has most of the data already, and then the one whose memory is least full.
+Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopies& copies, const std::map<NodeId, uint32_t>& failures) {
+  const auto rank = [&](const Node& node) {
+    return std::tuple(
+        failures.contains(node.id) ? failures.at(node.id) : 0,
+        copies.front()->mirror_on(node.id) == nullptr, node.description.board.is_impaired(),
+        state::memory_share(node, draft.base().usage_of(node.id).expected_memory_bytes +
+                                      state::expected_memory_bytes({})),
+        node.meta.created_index);
+  };
+  const OwnerCheck owners(draft, liveness, copies);
+  Ref<Node> best;
+  for (const Ref<Node>& node : draft.nodes()) {
+    if ((!best || rank(*node) < rank(*best)) &&
+        why_not_owner(draft, liveness, copies, owners, *node).empty())
+      best = node;
+  }
+  return best;
+}
+
+}  // namespace
+
+VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& copy) {
+  VolumeCopies group{copy};
+  const VolumeCopies others = draft.copies_on(copy->node_id);
+  for (size_t i = 0; i < group.size() && group.size() <= 10 * kMaxVolumesPerMove; ++i) {
+    const std::vector<VolumeClaim> claims = live_claims(draft, {group[i]});
+    for (const Ref<VolumeCopy>& other : others) {
+      if (other->state == CopyState::kBound &&
+          std::ranges::none_of(group, [&](const auto& one) { return one->id == other->id; }) &&
+          (std::ranges::any_of(claims,
+                               [&](const auto& claim) { return other->has_claim(claim); }) ||
+           (!other->has_options && job_mounts_both(draft, group[i]->name, other->name))))
+        group.push_back(other);
+    }
+  }
+  return group;
+}
+
+std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopy& copy, const Node& node) {
+  if (liveness.of(node.id) == NodeState::kDown) return "is down";
+  if (liveness.of(node.id) != NodeState::kReady) return "is not ready";
+  if (node.spec.availability == NodeAvailability::kDrain) return "is drained";
+  if (!state::runs_tasks(node)) return "runs no tasks";
+  if (const DiskFault fault = node.description.board.disk_fault; fault != DiskFault::kNone)
+    return std::string("has a disk that ") + disk_fault_text(fault);
+  if (state::copy_on(draft, copy.name, node.id)) return "has a volume " + copy.name + " already";
+  return {};
+}
+
+std::string why_not_owner(const state::Draft& draft, const state::Liveness& liveness,
+                          const VolumeCopies& copies, const OwnerCheck& owners, const Node& node) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (std::string why = why_not_mirror(draft, liveness, *copy, node); !why.empty()) return why;
+  }
+  return owners.why_ineligible(node.id);
+}
+
+Status check_no_host_path(const VolumeCopies& copies) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (!copy->is_host_path()) continue;
+    return precondition(
+        copy->title() + " ties the same task to " + copy->hostname +
+        "; stop its service, copy it yourself, and then run `edgeswarm volume abandon " +
+        copy->name + "`");
+  }
+  return {};
+}
+
+Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
+                     const VolumeCopies& copies) {
+  ES_CHECK(check_no_host_path(copies));
+  for (const Ref<VolumeCopy>& copy : copies) {
+    const auto refuse = [&](const std::string& why) {
+      return precondition("volume " + copy->name + " " + why);
+    };
+    const Ref<Node> owner = draft.node(copy->node_id);
+    const std::string where = "is on " + state::hostname_of(draft, *copy) + ", which ";
+    if (!owner || liveness.of(owner->id) != NodeState::kReady) {
+      return refuse(where + (owner ? "is not ready" : "was removed") + "; bring it back" +
+                    (state::newest_mirror(*copy) != nullptr
+                         ? ", or run `edgeswarm volume promote " + copy->name + "`"
+                         : ""));
+    }
+    if (copy->has_options)
+      return refuse("has driver options, so it cannot move; copy its files yourself");
+    if (copy->fault != DiskFault::kNone)
+      return refuse(where + "has a failed disk; use `edgeswarm volume promote " + copy->name + "`");
+    if (!copy->replacement.empty()) return refuse("is being restored; try again afterwards");
+    if (copy->is_absent()) return refuse("is missing on its node; connect its disk");
+    if (!copy->exists()) return refuse("is still being created; try again in a moment");
+    if (copy->move)
+      return refuse("is already moving to " + state::hostname_of(draft, copy->move->to));
+    if (copies.size() > kMaxVolumesPerMove)
+      return refuse("is mounted together with too many others; at most " +
+                    std::to_string(kMaxVolumesPerMove) + " volumes can move at once");
+    for (const Ref<Task>& task : state::tasks_using(draft, *copy)) {
+      const Ref<Service> service = draft.service(task->service_id);
+      if (service && (service->spec.mode.global || service->spec.mode.global_job) &&
+          owner->spec.availability != NodeAvailability::kDrain)
+        return refuse("is mounted by the global service " + service->spec.name +
+                      ", whose task cannot follow it; drain its node instead");
+    }
+  }
+  return {};
+}
+
+void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng) {
+  if (copy.mirror_on(node) != nullptr) return;
+  if (copy.is_mirrored() && state::newest_mirror(copy)) ++copy.mirror->requested_comparisons;
+  // Its node sets a mirror aside that the cluster has forgotten.
+  if (copy.mirrors.size() >= kMaxMirrorsPerCopy) {
+    const auto discarded = std::ranges::find(copy.mirrors, true, &VolumeMirror::is_discarded);
+    copy.mirrors.erase(discarded == copy.mirrors.end() ? discarded - 1 : discarded);
+  }
+  copy.mirrors.push_back({VolumeMirrorId::draw(prng), node});
+}
+
+void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool is_drain,
+                Prng& prng) {
+  const VolumeMove move{VolumeMoveId::draw(prng), to, MovePhase::kCopying, is_drain};
+  for (const Ref<VolumeCopy>& known : copies) {
+    VolumeCopy copy = *known;
+    copy.move = move;
+    copy.move_error.clear();
+    copy.move_failed_on = {};
+    add_mirror(copy, to, prng);
+    draft.put(std::move(copy));
+  }
+}
+
+void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id, Prng& prng,
+                 const std::map<NodeId, uint32_t>& failures) {
+  const Ref<Node> node = draft.node(id);
+  if (!node || node->spec.availability != NodeAvailability::kDrain) return;
+  for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
+    const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
+    if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;
+    const VolumeCopies copies = mounted_together(draft, copy);
+    if (!check_movable(draft, liveness, copies).ok()) continue;
+    if (const Ref<Node> to = choose_new_owner(draft, liveness, copies, failures))
+      start_move(draft, copies, to->id, true, prng);
+  }
+}
+
+VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy) {
+  VolumeCopies copies = draft.copies_on(copy.node_id);
+  std::erase_if(copies,
+                [&](const auto& one) { return !one->move || one->move->id != copy.move->id; });
+  return copies;
+}
+
+void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error,
+                NodeId failed_on) {
+  for (const Ref<VolumeCopy>& known : copies) {
+    VolumeCopy copy = *known;
+    copy.move.reset();
+    copy.move_error = error;
+    copy.move_failed_on = failed_on;
+    draft.put(std::move(copy));
+  }
+}
+
+}  // namespace es::volumes

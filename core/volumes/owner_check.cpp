@@ -1,0 +1,135 @@
+#include "core/volumes/owner_check.h"
+
+#include <algorithm>
+
+#include "core/state/affinity.h"
+#include "core/state/constraint.h"
+#include "core/state/new_task.h"
+#include "core/state/reservations.h"
+
+namespace es::volumes {
+namespace {
+
+using placement::Filter;
+
+// Returns the task that the slot would get now.
+Task next_task_of(const state::Draft& draft, const VolumeClaim& claim) {
+  Task task = state::new_task_of(*draft.service_by_name(claim.service), {}, {});
+  task.slot = claim.slot;
+  task.desired_state = TaskState::kRunning;
+  return task;
+}
+
+// Checks the task against the node, and counts it there if it passes. The filter for volumes is
+// skipped, because the question is what the node could do once it has them.
+std::optional<Filter> try_to_place(const placement::Request& request,
+                                   placement::Candidate& candidate) {
+  if (const auto failed = placement::first_failure(request, candidate, {Filter::kVolumes}))
+    return failed;
+  Task assigned = request.task;
+  assigned.node_id = candidate.node->id;
+  assigned.status.state = TaskState::kAssigned;
+  candidate.add(assigned);
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopies& copies) {
+  std::vector<VolumeClaim> claims;
+  for (const state::Ref<VolumeCopy>& copy : copies) {
+    for (const VolumeClaim& claim : copy->claims) {
+      const state::Ref<Service> service = draft.service_by_name(claim.service);
+      if (service && service->spec.mode.replicated &&
+          claim.slot <=
+              std::max<uint64_t>(service->spec.mode.replicated->replicas.value_or(1), 1) &&
+          std::ranges::count(claims, claim) == 0)
+        claims.push_back(claim);
+    }
+  }
+  for (size_t i = claims.size(); i-- > 0;) {
+    for (const auto& other :
+         state::affinity_group(draft, draft.service_by_name(claims[i].service)->spec)) {
+      const VolumeClaim claim{other->spec.name, 1};
+      if (other->spec.mode.replicated && std::ranges::count(claims, claim) == 0)
+        claims.push_back(claim);
+    }
+  }
+  return claims;
+}
+
+OwnerCheck::OwnerCheck(const state::Draft& draft, const state::Liveness& liveness,
+                       const VolumeCopies& copies)
+    : draft_(draft),
+      liveness_(liveness),
+      candidates_(draft, liveness),
+      claims_(live_claims(draft, copies)) {
+  for (const VolumeClaim& claim : claims_)
+    requests_.push_back(
+        placement::request_for(draft, tasks_.emplace_back(next_task_of(draft, claim))));
+}
+
+std::string OwnerCheck::why_ineligible(NodeId node) const {
+  const auto index = candidates_.index_of(node);
+  if (!index) return "runs no tasks";
+  placement::Candidate candidate = candidates_.all()[*index];
+  // A volume without a task also belongs on a node that takes new tasks.
+  if (!candidate.is_available()) return placement::why_unavailable(candidate);
+  add_expected_tasks(candidate);
+  for (const placement::Request& request : requests_) {
+    if (const auto failed = try_to_place(request, candidate))
+      return placement::why_ineligible(*failed, request, candidate);
+    for (const BindSource& source : bind_sources(*request.task.spec)) {
+      const HostPath* const found = find_path(liveness_.paths_of(node), source.path);
+      if (!source.is_written && found != nullptr && found->kind == HostPathKind::kMissing &&
+          !found->lacks_disk)
+        return "lacks " + source.path + " for service " + request.task.service_name;
+    }
+  }
+  return {};
+}
+
+// Other tasks may have yet to follow their volumes to the node: during or just after a move, a
+// promotion or a restore. They come first. The present tasks of the checked slots do not count,
+// because their successors replace them.
+void OwnerCheck::add_expected_tasks(placement::Candidate& candidate) const {
+  const NodeId node = candidate.node->id;
+  VolumeCopies expected = draft_.all<VolumeCopy>();
+  std::erase_if(expected, [&](const auto& one) {
+    return (one->move ? one->move->to : one->node_id) != node;
+  });
+  std::vector<VolumeClaim> waiting = live_claims(draft_, expected);
+  for (const state::Ref<Task>& task : draft_.tasks_of_node(node)) {
+    const VolumeClaim slot{task->service_name, task->slot};
+    if (std::ranges::count(claims_, slot) > 0) candidate.drafted.remove(*task);
+    if (state::holds_reservation(*task)) std::erase(waiting, slot);
+  }
+  for (const VolumeClaim& claim : waiting) {
+    if (std::ranges::count(claims_, claim) > 0) continue;
+    const Task task = next_task_of(draft_, claim);
+    try_to_place(placement::request_for(draft_, task), candidate);
+  }
+}
+
+MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy)
+    : managers_(draft.managers()) {
+  const auto mounts_it = [&](const Mount& one) {
+    return one.is_volume() && one.source == copy.name;
+  };
+  for (const state::Ref<Service>& service : draft.services()) {
+    const TaskSpec& spec = *service->spec.task;
+    if (std::ranges::none_of(spec.container.mounts, mounts_it) &&
+        std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0)
+      continue;
+    placements_.push_back(spec.placement);
+  }
+}
+
+bool MirrorCheck::allows(const Node& node) const {
+  return std::ranges::all_of(placements_, [&](const Placement& one) {
+    return state::may_hold_bytes(one.constraints, node, managers_) &&
+           placement::suits_platform(one, node);
+  });
+}
+
+}  // namespace es::volumes

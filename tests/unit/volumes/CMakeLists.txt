@@ -1,0 +1,1 @@
+es_unit_test(volumes LIBS es_core_volumes)
