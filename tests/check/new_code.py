@@ -76,7 +76,8 @@ def tidy(root: Path, lines: dict[str, Ranges], flags: list[str]) -> str:
                                 capture_output=True, text=True, check=False)
     # Two files that the build never compiles together may define the same name.
     if "clang-diagnostic-error" in result.stdout and len(lines) > 1:
-        return "".join(tidy(root, {path: ranges}, flags) for path, ranges in lines.items())
+        files = list(lines.items())
+        return "".join(tidy(root, dict(half), flags) for half in (files[:len(files) // 2], files[len(files) // 2:]))
     return (result.stdout or result.stderr) if result.returncode else ""
 
 
