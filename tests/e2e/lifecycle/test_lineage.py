@@ -97,7 +97,8 @@ def test_a_dead_card_is_answered_with_the_backup(lab):
     manager.es("volume", "update", "--mirror", "off", "db")
     directory = pathlib.Path(lab.directory, "backups")
     directory.mkdir()
-    manager.es("backup", "schedule", *key_flags(lab), "--node", "n2", "--dir", str(directory), "--allow-system-disk", "0 3 * * *", timeout=120)
+    manager.es("backup", "schedule", *key_flags(lab), "--node", "n2", "--dir", str(directory), "--allow-system-disk", "0 3 * * *",
+               timeout=120)
     destroy(lab["w2"])
     wait_for("its loss", lambda: manager.nodes()["w2"]["Status"] == "Down", 60)
     manager.es("node", "rm", "w2")

@@ -187,7 +187,8 @@ def test_copied_card_and_returning_owner(lab):
 
     def write(board, name, timeout_s=30):
         (files_of(board, "kept") / name).write_text(name)
-        return wait_for(f"{name} in the mirror", lambda: [one for one, path in mirrors_with(lab, name).items() if path.read_text()], timeout_s)
+        return wait_for(f"{name} in the mirror",
+                        lambda: [one for one, path in mirrors_with(lab, name).items() if path.read_text()], timeout_s)
     write(owner, "first")
     wait_for_mirror(lab, "kept")
     owner.power_off()
