@@ -10,7 +10,7 @@ SUITE = "".join(path.read_text() for path in pathlib.Path(ROOT, "tests/suite").i
 
 
 def shell_scripts():
-    for top in ("dev", ".ci", "config", "findings", "services", "tests", "toolchains"):
+    for top in ("dev", ".ci", "config", "services", "tests", "toolchains"):
         for path in (pathlib.Path(ROOT, top), *pathlib.Path(ROOT, top).rglob("*")):
             if path.is_file() and (path.suffix in (".sh", ".bash") or re.match(rb"#!.*sh\n", path.read_bytes()[:40])):
                 yield path

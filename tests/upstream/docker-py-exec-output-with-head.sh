@@ -3,6 +3,7 @@
 # when it reads the head of the response. It reads the head through a buffer, and the stream from the socket beneath that buffer. The
 # bytes are the same in both cases below; only their timing differs. So a fast engine, or a busy client, loses output.
 # Debian 12's 5.0.3 does the same. Reported as https://github.com/docker/docker-py/issues/3332.
+# services/daemon/container_api/exec_relay.cpp waits until the client has read the head.
 #
 # Seen:  frame after the head was read: b'hello\n'
 #        frame together with the head: b''

@@ -2,7 +2,7 @@
 # A zstd frame may end with a checksum, and one would expect Linux to accept it in a block of SquashFS, as unsquashfs does. It does,
 # unless the block is full and the checksum reaches into the next page of the device. Linux then has no page left for output before the
 # frame has ended, and the read fails with EIO. mksquashfs writes no checksums, so only other writers meet this, in about one of a
-# thousand blocks.
+# thousand blocks. platform/linux/layers/squashfs.cpp writes none.
 #
 # Seen with Linux 7.3, zstd 1.5.4 and squashfs-tools 4.5.1:
 #   the block ends at 4096: unsquashfs reads it, Linux reads it

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Docker lets you remove the network of a stopped Compose project. `up` of Docker Compose 5.5.1 then creates the network again, but
 # keeps the containers, which still have the old network's ID, and fails. Only --force-recreate starts the project.
+# services/onboard/adoption/network_adoption.cpp therefore advises that flag.
 #
 # Seen with the engines 20.10.24 and 28:  Network p_default Created
 #                                         Error response from daemon: ... network c23e2ba82c1f... not found

@@ -1,7 +1,7 @@
 #!/bin/bash
 # MkDocs 1.4.2 of Debian 12 has the theme readthedocs. One would expect the package to have the scripts that the theme's pages
 # load. But it has jQuery under the name of another version, and no theme_extra.js. `mkdocs build --strict` succeeds, and
-# a browser then reports "jQuery is not a function".
+# a browser then reports "jQuery is not a function". toolchains/dev/packages.bash therefore takes MkDocs from conda-forge.
 #
 # Seen:  missing: js/jquery-3.6.0.min.js js/theme_extra.js
 #

@@ -1,6 +1,7 @@
 #!/bin/bash
 # `rclone serve s3` 1.73.3 responds to a request for a range with only that range, and with Content-Range, but with status 200
 # instead of 206. A client that goes by the status takes the part for the whole file. `rclone serve http` sends 206.
+# services/onboard/updater/remote_bundle.cpp therefore also looks at Content-Range.
 #
 # Seen:  s3: 200 bytes 2-5/10 2345
 #        http: 206 bytes 2-5/10 2345

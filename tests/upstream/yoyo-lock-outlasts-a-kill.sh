@@ -1,7 +1,7 @@
 #!/bin/bash
 # Yoyo 8.2.0 (Debian 12) locks a database with a committed row in the table yoyo_lock. One would expect the lock to end with its
 # connection. But if Yoyo is killed during a migration, as by a power cut, the row stays, and each later `yoyo apply` gives up
-# after 10 s, until somebody runs `yoyo break-lock`. This script uses SQLite.
+# after 10 s, until somebody runs `yoyo break-lock`. This script uses SQLite. The guide's table of migration tools rests on this.
 #
 # Seen:  after the kill: status 1, has locked this database
 #        after break-lock: status 0
