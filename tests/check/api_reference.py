@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/formats/api.md from the routes of /edgeswarm/v1 and the field lists in services/shared/schema.
+"""Writes docs/internals/formats/api.md from the routes of /edgeswarm/v1 and the field lists in services/shared/schema.
 
 usage: api_reference.py
 
@@ -9,7 +9,7 @@ import pathlib
 import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/formats/api.md"
+PAGE = ROOT / "docs/internals/formats/api.md"
 ACCESS = {"kAnyNode": "any node", "kManager": "a manager", "kLinearizable": "a manager"}
 SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "WallTime": "time", "Labels": "object of strings",
            "Duration": "nanoseconds", "json::Json": "JSON"}
