@@ -6,7 +6,7 @@ LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 # `core/raft/raft.h`, `tests/e2e`. Not patterns such as `tests/unit/<module>`, and not commands.
 NAMED_PATH = re.compile(r"`((?:core|platform|services|tests|toolchains|docs)/[\w./-]*\w)`")
 # Not the whole tree, because a build directory can have any name.
-DIRECTORIES = (".github", "config", "core", "docs", "findings", "platform", "services", "tests", "toolchains")
+DIRECTORIES = (".github", "config", "core", "docs", "platform", "services", "tests", "toolchains")
 
 
 def documents(root):

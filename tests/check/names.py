@@ -12,8 +12,8 @@ DEFAULT_STRUCTS = ("config::Settings", "config::SiteSettings", "config::BoardSet
                    "ManagerPolicy", "TaskSettings", "DeviceMapping", "DeviceRule")
 DEFAULT_CONSTANTS = r"k\w*Default\w+|kDockerDefault|kSiteSeries"
 DAEMON_DIRECTORIES = ("core/", "platform/", "services/shared/", "services/daemon/")
-# docs/stability.md promises none of these, and no label that only edgeswarm sets. The default of store-alignment stays in the
-# list, because existing stores were written with it.
+# docs/guide/reference/stability.md promises none of these, and no label that only edgeswarm sets. The default of store-alignment
+# stays in the list, because existing stores were written with it.
 UNPROMISED = re.compile(r"setting (store-alignment|upgrade-trial)$|label edgeswarm\.reschedule\.|default config::Settings::upgrade_trial$")
 # An upgrade of the program replaces none of these files.
 CALLERS = ("config/systemd/*", "config/image/root/**/*", "config/cloud-init/*", "toolchains/image/provision")
@@ -38,9 +38,9 @@ def all_rows(declared):
         yield f"command {words}", ""
     for key in found_in("config/edgeswarm.conf", r"^#([a-z-]+) = "):
         yield f"setting {key}", ""
-    for label, place in found_in("docs/labels.md", r"^\| `(\S+)` \| ([^|]*) \| (?!\*only edgeswarm sets it)"):
+    for label, place in found_in("docs/guide/reference/labels.md", r"^\| `(\S+)` \| ([^|]*) \| (?!\*only edgeswarm sets it)"):
         yield f"label {label} of a {place}", ""
-    for kind in found_in("docs/guide/monitoring.md", r"^\| `([a-z][a-z0-9-]+)` \|"):
+    for kind in found_in("docs/guide/reference/problems.md", r"^\| `([a-z][a-z0-9-]+)` \|"):
         yield f"problem {kind}", ""
     for path in found_in("services/client/engine/download.sh", r"\}(\S*/download/\S*)\$1"):
         yield f"download {path}", ""

@@ -7,6 +7,9 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGES = sorted(str(path.relative_to(ROOT / "docs/guide")) for path in (ROOT / "docs/guide").rglob("*.md"))
 OPTION = re.compile(r"^  (?:(-\w),? |    )(--[\w-]+)?( ?[^ \n])?", re.M)
+# Flags that a page rightly names although the help lacks them: a hidden one, those of zstd, and those that only Docker has.
+NOT_IN_HELP = {"data/mirrors.md": ["--label-add"], "reference/limits.md": ["--long", "--ultra"],
+               "reference/service-flags.md": ["--credential-spec", "--isolation"]}
 
 
 def read_commands():
@@ -80,7 +83,8 @@ def faults_in(page):
 
 @pytest.mark.parametrize("page", PAGES)
 def test_page(page):
-    assert list(faults_in((ROOT / "docs/guide" / page).read_text(encoding="utf-8"))) == []
+    faults = list(faults_in((ROOT / "docs/guide" / page).read_text(encoding="utf-8")))
+    assert [fault.rpartition(" flag ")[2] for fault in faults] == NOT_IN_HELP.get(page, []), faults
 
 
 def test_index():

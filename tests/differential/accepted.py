@@ -1,6 +1,6 @@
 """The accepted differences from Docker Compose. A difference that harms a user is a fault, and gets no row.
 
-Run this file to rewrite docs/differences-from-compose.md.
+Run this file to rewrite docs/guide/reference/differences-from-compose.md.
 """
 import collections
 import dataclasses
@@ -8,10 +8,10 @@ import itertools
 import pathlib
 import re
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs/differences-from-compose.md"
+PAGE = pathlib.Path(__file__).parents[2] / "docs/guide/reference/differences-from-compose.md"
 HEAD = """# Differences from Docker Compose
 
-`tests/differential/accepted.py` makes this page from the table of the [test against Compose](TESTING.md#against-docker-compose).
+`tests/differential/accepted.py` makes this page from the table of the [test against Compose](../../internals/testing.md#against-docker-compose).
 It lists the differences that are intended. [Keys of Compose files](compose-keys.md) lists what is ignored or refused.
 
 | Difference | Reason |
@@ -38,11 +38,11 @@ ROWS = (
         "Docker's client finds a container only on the board that runs it.",
         "The API of containers is that of one node, as in Swarm. `edgeswarm exec` reaches all boards."),
     Row(r"change through docker\.sock:ro: 2\d\d \| 403",
-        "A task that binds `docker.sock` with `:ro` [can only read](guide/security.md#the-read-only-socket).",
+        "A task that binds `docker.sock` with `:ro` [can only read](../operate/security.md#the-read-only-socket).",
         "Otherwise, a fault in a proxy would give root on every board."),
     Row(r"command after docker stop: - \| fails",
         "`docker stop`, `pause` and `rm -f` are refused, and `docker kill` counts as a crash.",
-        "A task that has ended cannot start again. The refusal names [`service scale`](compose-files.md#stopping-one-service)."),
+        "A task that has ended cannot start again. The refusal names [`service scale`](../run/compose.md#stopping-one-service)."),
     Row(r"running after (reboot|power cut|stop and start): [12] \| 0",
         "A service that was scaled to 0 stays so until a deploy. Compose starts a stopped container with `start`, and some at a boot.",
         "The number of replicas is a setting of the service.", lambda one: is_scaled_to_zero(one)),
@@ -54,11 +54,11 @@ ROWS = (
         "A proxy resolves the name once, and the address of a task changes at each restart."),
     Row(r"multicast between tasks: arrives \| is lost",
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
-        "[the host's network, or a list of peers](guide/reference/networks.md#multicast-and-ros-2).",
+        "[the host's network, or a list of peers](../run/networks.md#multicast-and-ros-2).",
         "The networks are routed between the boards, and have no common link."),
     Row(r"datagram that fills a frame through another board: arrives \| is lost",
         "A datagram of more than 1,422 bytes that must not be fragmented reaches only a task on [the board that it was sent to]"
-        "(guide/reference/networks.md#large-datagrams).", "The tunnel between the boards needs 50 bytes of each packet."),
+        "(../run/networks.md#large-datagrams).", "The tunnel between the boards needs 50 bytes of each packet."),
     Row(r"datagram of a greeted device: is lost \| arrives|source of a late datagram: another port \| where it was asked",
         "A new task that sends first from its published UDP port keeps that port, and its device reaches it. With Docker, it may not.",
         "A board forgets the flows of a task that it has removed, so they cannot occupy the port."),
@@ -66,7 +66,7 @@ ROWS = (
         "`oom_score_adj` is 500 by default.", "When memory runs out, the kernel must end a task, and not the system.",
         lambda one: "oom_score_adj" not in one.keys),
     Row(r"open files: .*",
-        "The default `ulimits` are [fixed](container-environment.md#limits).", "Docker's depend on how its daemon was started.",
+        "The default `ulimits` are [fixed](limits.md#inside-a-container).", "Docker's depend on how its daemon was started.",
         lambda one: "ulimits" not in one.keys),
     Row(r"(hostname|variable HOSTNAME): ID \| PROJECT-SERVICE-1(, PROJECT-SERVICE-2)?",
         "A service with data has the host name `STACK-SERVICE-NUMBER`, and not the ID of its container.",
@@ -82,7 +82,7 @@ ROWS = (
         "A program that connects to the name of its own service does not see its own address as the peer.",
         "The name is a virtual address, and the reply must pass the board to be translated back."),
     Row(r"owner's network: lost \| shared|running after (crash|finish|stop container): 1 \| 0|running after (reboot|power cut): 0 \| 1",
-        "With `network_mode: service:NAME`, a service stops and starts [with that one](guide/networks.md#put-a-service-behind-a-vpn).",
+        "With `network_mode: service:NAME`, a service stops and starts [with that one](../run/networks.md#put-a-service-behind-a-vpn).",
         "Compose leaves it running without a network, or stopped after a boot.",
         lambda one: str(one.keys.get("network_mode")).startswith("service:")),
     Row(r"process after edit files: same \| new",
@@ -137,18 +137,18 @@ ROWS = (
         and any(is_bridged(step["document"]["services"][one.service]) for step in one.day[-2:])),
     Row(r"process after .*: (new \| same|same \| new)|(image|content /mnt/(schema|seeded)) after .*: version N \| version N",
         "`pull_policy: always` updates only its own service and its steps. Compose also updates the others that name the same image.",
-        "A deploy [changes what was asked](releases.md#what-changes), and the others may have data. `--pull` updates all.",
+        "A deploy [changes what was asked](../run/deploy.md#what-changes), and the others may have data. `--pull` updates all.",
         lambda one: was_left_behind(one) and has_pulled_for_another(one)),
     Row(r"process after edit files: same \| new",
         "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
-        "The files [travel with the stack](differences-from-swarm.md#relative-bind-mounts), so an edit can be rolled back.",
+        "The files [travel with the stack](../run/compose.md#relative-bind-mounts), so an edit can be rolled back.",
         lambda one: has_project_files(one.keys)),
     Row(r"owner /mnt/relative(-absent|-file)?: 0:0 \| .*|(writable|data) /mnt/relative(-absent)?( after .*)?: - \| (yes|marks)",
         "A writable relative bind mount belongs to the `user` of its first container, which can therefore write to it.",
         "The owners on your computer mean nothing on a board.", lambda one: "'user'" in str(one.day)),
     Row(r"process after edit keys: same \| new",
         "When a stack begins or ceases to use the host's network, processes or IPC, its other services restart, too.",
-        "They [share a board](compose-files.md#composes-defaults) while it does.",
+        "They [share a board](../run/compose.md#composes-defaults) while it does.",
         lambda one: uses_the_host(one.day[-2]) != uses_the_host(one.day[-1])),
     Row(r"process after edit keys: (new, )?same \| new",
         "When the number of replicas of a service with data rises above 1, or returns to it, its first replica restarts, too.",

@@ -11,8 +11,6 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 MKDOCS = Path(os.environ.get("EDGESWARM_CACHE") or Path.home() / ".cache/edgeswarm", "mkdocs/bin/mkdocs")
 SOURCE_URL = "https://example.invalid/blob/main/"
-REFERENCE = ("boards", "compose-*", "container-environment", "data-reference", "differences-*", "formatting", "labels", "releases",
-             "scheduled-jobs", "service-flags", "stability", "task-settings")
 
 pytestmark = pytest.mark.skipif(not MKDOCS.exists(), reason="needs the MkDocs of `./dev tools guide`")
 
@@ -30,8 +28,7 @@ def pages(site):
     """The HTML file for each Markdown file."""
     guide = ROOT / "docs/guide"
     places = {path: path.relative_to(guide).with_suffix("") for path in guide.rglob("*.md")}
-    places |= {path: f"reference/{path.stem}" for name in REFERENCE for path in ROOT.glob(f"docs/{name}.md")}
-    places |= {guide / "README.md": "", ROOT / "config/examples/README.md": "examples"}
+    places |= {guide / "README.md": "", ROOT / "config/examples/README.md": "examples", ROOT / "docs/BENCHMARKS.md": "reference/benchmarks"}
     return {path: site / place / "index.html" for path, place in places.items()}
 
 
@@ -59,7 +56,7 @@ def test_the_search_knows_each_page(site, pages, search_entries):
     assert known == set(site.rglob("index.html")) and known >= set(pages.values())
 
 
-@pytest.mark.parametrize("word, page", [("cron", "reference/scheduled-jobs/"), ("env_file", "reference/compose-keys/")])
+@pytest.mark.parametrize("word, page", [("cron", "run/jobs/"), ("env_file", "reference/compose-keys/")])
 def test_the_search_finds_the_reference(search_entries, word, page):
     assert any(entry["location"].startswith(page) and re.search(rf"\b{word}\b", entry["text"]) for entry in search_entries)
 

@@ -15,7 +15,7 @@ install(FILES config/udev.rules DESTINATION lib/udev/rules.d RENAME 90-edgeswarm
 install(FILES config/modules.conf DESTINATION lib/modules-load.d RENAME edgeswarm.conf)
 install(FILES config/sysctl.conf DESTINATION lib/sysctl.d RENAME 60-edgeswarm.conf)
 install(FILES config/network/NetworkManager.conf DESTINATION lib/NetworkManager/conf.d RENAME edgeswarm.conf)
-install(FILES docs/boards.md TYPE DOC)
+install(FILES docs/guide/sites/boards.md TYPE DOC)
 
 set(runnable_program ${CMAKE_CROSSCOMPILING_EMULATOR} ${CMAKE_BINARY_DIR}/edgeswarm)
 if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)

@@ -1,6 +1,6 @@
 """Hooks for MkDocs, with which it builds a site from Markdown that is written for GitHub.
 
-Besides docs/guide, the site has the pages of the reference that are in docs, and a page for each example and for the settings.
+Besides docs/guide, the site has the benchmarks, and a page for each example and for the settings.
 """
 import os
 import re
@@ -13,14 +13,12 @@ ROOT = Path(__file__).resolve().parents[2]
 GUIDE = ROOT / "docs/guide"
 EXAMPLES = ROOT / "config/examples"
 SETTINGS = ROOT / "config/edgeswarm.conf"
-REFERENCE = ("boards", "compose-files", "compose-keys", "container-environment", "data-reference", "differences-from-compose",
-             "differences-from-swarm", "formatting", "labels", "releases", "scheduled-jobs", "service-flags", "stability", "task-settings")
 SOURCE_URL = os.environ.get("ES_SOURCE_URL") or ROOT.as_uri()
 FENCE_OR_LIST_ITEM = re.compile(r"^```(?s:.*?)^```|^(?P<marker>- |\d+\. ).*(?:\n+ .*)*", re.M)
 FENCE_OR_LINK = re.compile(r"^```(?s:.*?)^```|(?<=\]\()(?P<target>[^)\s]+)", re.M)
 
 # The path in the site of each file or directory of the repository that is outside of the guide.
-ADDED = {**{ROOT / f"docs/{name}.md": f"reference/{name}.md" for name in REFERENCE},
+ADDED = {ROOT / "docs/BENCHMARKS.md": "reference/benchmarks.md",
          **{path: f"images/{path.name}" for path in (ROOT / "docs/images").iterdir()},
          **{path: f"examples/{path.name}.md" for path in sorted(EXAMPLES.iterdir()) if path.is_dir()},
          EXAMPLES / "README.md": "examples/README.md", SETTINGS: "reference/settings.md"}

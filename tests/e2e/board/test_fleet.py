@@ -1,4 +1,4 @@
-"""An owner follows docs/guide/fleet.md with nginx and three sites.
+"""An owner follows docs/guide/sites/fleet.md with nginx and three sites.
 
 Nobody logs in: each site drops all connections from outside, and only the command of its timer changes it. The test starts that command,
 and uses the socket of a site only to check on it.
@@ -17,7 +17,7 @@ from lib.usb_stick import UsbStick
 from lib.waiting import wait_for
 from lib.web_servers import NGINX
 
-PAGE = "fleet.md"
+PAGE = "sites/fleet.md"
 HUGE = 2**63 - 1
 SERVER = """daemon off; master_process off; user root; pid pid; events {}
 http {

@@ -1,4 +1,4 @@
-"""The way in and the way back of docs/guide/from-compose.md, with Docker Compose and PostgreSQL."""
+"""The way in and the way back of docs/guide/start/migrate.md, with Docker Compose and PostgreSQL."""
 import json
 import os
 import pathlib
@@ -58,7 +58,7 @@ def sql(sh, runner, statement):
 
 
 def commands_below(heading):
-    section = pathlib.Path(ROOT, "docs/guide/from-compose.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    section = pathlib.Path(ROOT, "docs/guide/start/migrate.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
     return "\n".join(line for line in section.splitlines() if line.startswith("    "))
 
 

@@ -28,7 +28,7 @@ class Project:
     edits: dict = dataclasses.field(default_factory=dict)
     others: dict = dataclasses.field(default_factory=dict)  # services
     top: dict = dataclasses.field(default_factory=dict)
-    differs: tuple = ()  # the steps, and the words of docs/compose-files.md about it
+    differs: tuple = ()  # the steps, and the words of docs/guide/run/compose.md about it
 
 
 def once(path):
@@ -160,5 +160,5 @@ def test_step(lab, sides, step):
     different = {name: pair for name, *pair in zip(PROJECTS, seen[::2], seen[1::2]) if pair[0] != pair[1]}
     documented = {name: project.differs[1] for name, project in PROJECTS.items() if project.differs and step in project.differs[0]}
     assert different.keys() == documented.keys(), different
-    page = " ".join(pathlib.Path(ROOT, "docs/compose-files.md").read_text().split())
+    page = " ".join(pathlib.Path(ROOT, "docs/guide/run/compose.md").read_text().split())
     assert all(words in page for words in documented.values())

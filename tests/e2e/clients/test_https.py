@@ -1,4 +1,4 @@
-"""docs/guide/https.md with Caddy from conda-forge: what a client at the floating address sees of an update and of power cuts."""
+"""docs/guide/run/https.md with Caddy from conda-forge: what a client at the floating address sees of an update and of power cuts."""
 import contextlib
 import http.client
 import os
@@ -83,7 +83,7 @@ class Client:
 
 
 def test_the_page_shows_the_example():
-    for _, block in Reader.sections("https.md")["On a LAN, with your own root"]:
+    for _, block in Reader.sections("run/https.md")["On a LAN, with your own root"]:
         name, text = block.removeprefix("# ").split("\n", 1)
         assert pathlib.Path(ROOT, "config/examples/https", name).read_text().endswith(text), name
 

@@ -1,4 +1,4 @@
-"""config/examples/notes, as docs/guide/your-program.md ships it: PostgreSQL, dbmate, and a client that loses no request."""
+"""config/examples/notes, as docs/guide/run/deploy.md ships it: PostgreSQL, dbmate, and a client that loses no request."""
 import contextlib
 import pathlib
 import re
@@ -60,7 +60,7 @@ def push(lab, *flags):
     """Commits the project, and runs the deploy command of the guide's job for CI."""
     git(lab, "add", ".")
     git(lab, "commit", "--allow-empty", "-m", "edit")
-    (command,) = re.findall(r"run: edgeswarm (.*)", pathlib.Path(ROOT, "docs/guide/your-program.md").read_text())
+    (command,) = re.findall(r"run: edgeswarm (.*)", pathlib.Path(ROOT, "docs/guide/run/deploy.md").read_text())
     result = lab["m1"].call(*command.split(), *flags, cwd=lab.project, timeout=300)
     return result.returncode, result.stdout + result.stderr
 

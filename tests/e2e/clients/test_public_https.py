@@ -1,4 +1,5 @@
-"""A reader follows docs/guide/https.md for a public domain. Pebble on the switch stands for Let's Encrypt, and really checks the name."""
+"""A reader follows docs/guide/run/https.md for a public domain. Pebble on the switch stands for Let's Encrypt, and really
+checks the name."""
 import json
 import pathlib
 import shutil
@@ -17,7 +18,7 @@ from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
 
-PAGE = "https.md"
+PAGE = "run/https.md"
 NAME, ADDRESS = "www.example.com", f"{PREFIX}.50"
 
 

@@ -57,7 +57,7 @@ def lab(lab):
     for name in THREE:
         lab.board(name, *lab.builds.daemon_flags)
     lab.reader, lab.rows = Reader(lab), Rows(lab)
-    lab.reader.follow("getting-started.md", "Create the cluster")
+    lab.reader.follow("start/install.md", "Create the cluster")
     lab.wait_ready(THREE, 3)
     with placing_on(lab, "pi-3"):
         start_database(lab, VOLUME)
@@ -74,7 +74,7 @@ def test_promoted_mirror(lab):
     """The board of the database is destroyed while clients write."""
     manager = lab["pi-1"]
     with lab.rows.writing("pi-1", "pi-2") as writer:
-        lab.reader.follow("data.md", "Mirror a volume")
+        lab.reader.follow("data/mirrors.md", "Mirror a volume")
         wait_for("a mirror", lambda: " old" in manager.es("volume", "ls", "--format", "{{.Mirror}}"), 120, 0.5)
 
         # A later pass, which sends only changes. A copy that has the new file is newer than the required rows.
@@ -86,7 +86,7 @@ def test_promoted_mirror(lab):
         destroy(lab["pi-3"])
     wait_for("pi-3 to be down", lambda: manager.nodes()["pi-3"]["Status"] == "Down", STARTUP_GRACE_S + 30)
     wait_for_pending(manager, "db", f"volume promote {VOLUME}", " old")
-    lab.reader.follow("stranded-volume.md", "Promote the mirror")
+    lab.reader.follow("data/mirrors.md", "Promote the mirror")
     lab.rows.check("pi-1")
     assert owner(lab).name == marker
 
@@ -104,9 +104,9 @@ def test_replaced_manager(lab):
     lab.board("pi-4", *lab.builds.daemon_flags)
     with lab.rows.writing("pi-1", "pi-2") as writer:
         for heading in ("Remove the node", "Add a new board"):
-            lab.reader.follow("lost-board.md", heading)
+            lab.reader.follow("operate/recovery.md", heading)
         lab.wait_ready(("pi-1", "pi-2", "pi-4"), 3)
-        lab.reader.follow("lost-board.md", "Give it tasks")
+        lab.reader.follow("operate/recovery.md", "Give it tasks")
         writer.wait_for_commits(60)
     lab.rows.require(writer)
     lab.rows.check("pi-4")
@@ -131,14 +131,14 @@ def test_restored_backup(lab):
     """All three boards are destroyed. One file brings back the image, the secret, the service and its data."""
     with lab.rows.writing("pi-1", "pi-2") as writer:
         lab.rows.require(writer)
-        lab.reader.follow("backup.md", "Make a backup", typed=f"{PASSPHRASE}\n" * 2)
-        (contents,) = lab.reader.follow("backup.md", "Check it", typed=f"{PASSPHRASE}\n")
+        lab.reader.follow("data/backup.md", "Make a backup", typed=f"{PASSPHRASE}\n" * 2)
+        (contents,) = lab.reader.follow("data/backup.md", "Check it", typed=f"{PASSPHRASE}\n")
         assert VOLUME in contents and "postgres:15-alpine" in contents
         destroy(lab["pi-1"], lab["pi-2"], lab["pi-4"])
     manager = lab["pi-1"]
     manager.move_to(9)
     manager.power_on()
-    lab.reader.follow("backup.md", "Restore", typed=f"{PASSPHRASE}\n")
+    lab.reader.follow("data/backup.md", "Restore", typed=f"{PASSPHRASE}\n")
     lab.rows.check("pi-1")
 
     this = manager.get("/info")["Swarm"]["NodeID"]
@@ -158,7 +158,7 @@ def test_broken_build(lab):
     before = years(lab), start_time()
     shutil.copy(lab.builds.bundle(lab.builds.broken("late crash")), lab.reader.home("pi-1") / "new.bundle")
     with lab.rows.writing(*THREE) as writer:
-        lab.reader.follow("upgrades.md", "If the new version fails")
+        lab.reader.follow("operate/upgrades.md", "If the new version fails")
         assert years(lab) == before[0]
         lab.rows.require(writer)
         lab.rows.check("pi-2")

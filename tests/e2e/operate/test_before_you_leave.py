@@ -15,7 +15,7 @@ from lib.webhooks import Webhooks
 
 pytestmark = pytest.mark.story
 
-PAGE = "before-you-leave.md"
+PAGE = "sites/site.md"
 THREE = ("pi-1", "pi-2", "pi-3")
 PASSPHRASE = "a long passphrase, kept elsewhere"
 
@@ -38,7 +38,7 @@ def reader(lab, hooks):
     lab.form(THREE, ())
     made = Reader(lab)
     made.replacements = {"https://chat.example.com": hooks.url, "https://hc.example.com": hooks.url}
-    made.follow("getting-started.md", "Deploy a stack")
+    made.follow("start/install.md", "Deploy a stack")
     disk = BackupDisk(lab["pi-2"])
     disk.mount_point = str(made.home("usb"))
     disk.mount()

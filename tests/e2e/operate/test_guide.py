@@ -1,4 +1,4 @@
-"""A reader follows the first page of docs/guide and its recovery pages. Requests from the LAN and the data in a volume show
+"""A reader follows docs/guide through the setup by hand and the recoveries. Requests from the LAN and the data in a volume show
 whether each has done what it says."""
 import pathlib
 import re
@@ -12,8 +12,8 @@ from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
 
-START, DATA, BOARD, QUORUM, VOLUME, LOCK = PAGES = (
-    "getting-started.md", "data.md", "lost-board.md", "lost-quorum.md", "stranded-volume.md", "locked-manager.md")
+START, VOLUMES, MIRRORS, RECOVERY, CLUSTER = PAGES = (
+    "start/install.md", "data/volumes.md", "data/mirrors.md", "operate/recovery.md", "operate/cluster.md")
 THREE = ("pi-1", "pi-2", "pi-3")
 
 
@@ -115,21 +115,21 @@ def test_stranded_volume(lab, reader):
     """`volume abandon` starts the task with an empty volume, and the old data can be had again."""
     deploy_with_volume_on_pi_3(lab, reader)
     wait_for_diary(lab, 1)
-    reader.follow(DATA, "Move a volume")
+    reader.follow(VOLUMES, "Move a volume")
     wait_for_diary(lab, 2)
     assert lab["pi-1"].placement("demo_diary") == {"pi-2": 1}
     lab["pi-1"].es("volume", "move", "demo_data", "pi-3")
     old = wait_for_diary(lab, 3)
     lab["pi-3"].power_off()
     wait_for("a pending task", lambda: "is on pi-3, which is down" in lab["pi-1"].es("service", "ps", "demo_diary"), 90)
-    reader.follow(VOLUME, "Find the board")
+    reader.follow(VOLUMES, "Find the board")
     assert fetch(lab, "pi-1", 8081, "starts") == ""
-    reader.follow(VOLUME, "Start without the data")
+    reader.follow(VOLUMES, "Start without the data")
     assert not old.startswith(wait_for_diary(lab, 1))
     (other,) = lab["pi-1"].placement("demo_diary")
     lab["pi-3"].power_on()
     wait_for("the abandoned copy", lambda: "demo_data.abandoned-" in lab["pi-3"].es("volume", "ls"), 60)
-    reader.follow(VOLUME, "Go back to the old data")
+    reader.follow(VOLUMES, "Go back to the old data")
     wait_for("the old data", lambda: fetch(lab, "pi-1", 8081, "starts").startswith(old))
     assert lab["pi-1"].placement("demo_diary") == {"pi-3": 1}
 
@@ -142,22 +142,22 @@ def test_stranded_volume(lab, reader):
 def test_lost_board(lab, reader):
     """pi-4 takes the place of pi-3, a backup brings its volume to pi-2, and the token on its card is useless."""
     saved = wait_for_diary(lab, 1)
-    reader.follow(DATA, "Back up a volume")
+    reader.follow(VOLUMES, "Back up a volume")
     token = lab["pi-1"].es("join-token", "-q", "manager")
     lab["pi-3"].power_off()
     wait_down(lab, "pi-3")
-    *_, removal = reader.follow(BOARD, "Remove the node")
+    *_, removal = reader.follow(RECOVERY, "Remove the node")
     assert "demo_data" in removal
-    reader.follow(BOARD, "Add a new board")
+    reader.follow(RECOVERY, "Add a new board")
     names = ("pi-1", "pi-2", "pi-4")
     lab.wait_ready(names, 3)
-    reader.follow(BOARD, "Give it tasks")
+    reader.follow(RECOVERY, "Give it tasks")
     tasks = wait_for_web(lab, 3, names)
     assert lab["pi-1"].placement("demo_web") == dict.fromkeys(names, 1)
-    reader.follow(DATA, "Restore a volume")
+    reader.follow(VOLUMES, "Restore a volume")
     wait_for_diary(lab, 2, saved)
     assert lab["pi-1"].placement("demo_diary") == {"pi-2": 1}
-    reader.follow(BOARD, "If somebody else may have the card")
+    reader.follow(RECOVERY, "If somebody else may have the card")
     assert lab["pi-5"].call("join", token).returncode != 0
     assert wait_for_web(lab, 3, names) == tasks
 
@@ -173,7 +173,7 @@ def test_lost_board(lab, reader):
 def test_locked_manager(lab, reader):
     """After a power cut, a manager serves nothing until it has the key. Without autolock, it needs none."""
     board = lab["pi-3"]
-    (output,) = reader.follow(LOCK, "Turn autolock on")
+    (output,) = reader.follow(CLUSTER, "Turn autolock on")
     (key,) = re.findall(r"\S+KEY-1-\S+", output)
 
     def state_after_power_cut():
@@ -182,10 +182,10 @@ def test_locked_manager(lab, reader):
         return board.power_on().get("/info")["Swarm"]["LocalNodeState"]
     assert state_after_power_cut() == "locked"
     assert fetch(lab, "pi-3", 8080, "hostname") == "" and not board.shims()
-    assert key in reader.follow(LOCK, "If you have lost the key")[0]
-    reader.follow(LOCK, "Unlock a manager", typed=key + "\n")
+    assert key in reader.follow(CLUSTER, "If you have lost the key")[0]
+    reader.follow(CLUSTER, "Unlock a manager", typed=key + "\n")
     wait_for_web(lab, 3, THREE, 60)
-    reader.follow(LOCK, "Turn autolock off")
+    reader.follow(CLUSTER, "Turn autolock off")
     assert state_after_power_cut() != "locked"
     lab.wait_ready(THREE, 3)
 
@@ -198,15 +198,15 @@ def test_lost_quorum(lab, reader):
     for name in THREE[1:]:
         lab[name].power_off()
     wait_for("the loss of the leader", lambda: first.get("/info")["Swarm"]["Error"])
-    reader.follow(QUORUM, "The quorum is lost")
+    reader.follow(RECOVERY, "The quorum is lost")
     wait_for("an answer without a quorum", lambda: fetch(lab, "pi-1", 8080, "hostname").strip() in survivors)
-    reader.follow(QUORUM, "Make one manager the only one")
+    reader.follow(RECOVERY, "Make one manager the only one")
     wait_down(lab, *THREE[1:])
     assert re.search(r"Managers kept: +3", first.es("info"))
     assert survivors <= wait_for_web(lab, 3, THREE[:1], STARTUP_GRACE_S + 30)
-    reader.follow(QUORUM, "Get back to three managers")
+    reader.follow(RECOVERY, "Get back to three managers")
     lab.wait_ready(("pi-1", "pi-4", "pi-5"), 3)
-    reader.follow(BOARD, "Give it tasks")
+    reader.follow(RECOVERY, "Give it tasks")
     wait_for_web(lab, 3, ("pi-1", "pi-4", "pi-5"))
     first.power_off()
     wait_for_web(lab, 3, ("pi-4", "pi-5"), 60)
@@ -230,4 +230,4 @@ def test_no_section_is_left_out(reader):
     """Only the installation is not run here: it needs a board with systemd (tests/qemu/in_guest/test_package.py).
     tests/e2e/lifecycle/test_drill.py follows the sections about mirrors, with a database."""
     sections = {(page, heading) for page in PAGES for heading in Reader.sections(page)}
-    assert sections - reader.followed == {(START, "Install"), (DATA, "Mirror a volume"), (VOLUME, "Promote the mirror")}
+    assert sections - reader.followed == {(START, "Install"), (MIRRORS, "Mirror a volume"), (MIRRORS, "Promote the mirror")}

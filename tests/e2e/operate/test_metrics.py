@@ -22,7 +22,7 @@ from lib.waiting import Failed, wait_for
 
 PORT = 9323
 EXAMPLE = f"{ROOT}/config/examples/metrics"
-GUIDE = "".join(pathlib.Path(ROOT, "docs/guide", page).read_text() for page in ("metrics.md", "reference/metrics.md"))
+GUIDE = pathlib.Path(ROOT, "docs/guide/reference/metrics.md").read_text()
 DOCUMENTED = set(re.findall(r"^\| `(\w+)` \|", GUIDE, re.M))
 NAME = r"\b(?:edgeswarm|process)_\w+"
 

@@ -1,4 +1,4 @@
-"""The example `tunnel` lets a context reach a site through the owner's server (docs/guide/reference/fleet.md)."""
+"""The example `tunnel` lets a context reach a site through the owner's server (docs/guide/sites/fleet.md)."""
 import os
 import pathlib
 import re
@@ -13,7 +13,7 @@ from lib.laptop import FreshBoard, laptop_or_skip, make_key
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
-GUIDE = pathlib.Path(ROOT, "docs/guide/reference/fleet.md").read_text()
+GUIDE = pathlib.Path(ROOT, "docs/guide/sites/fleet.md").read_text()
 ASK = "edgeswarm --context berlin exec tunnel_ssh echo here"
 
 

@@ -1,4 +1,4 @@
-"""A reader follows docs/guide/tutorial.md on a laptop with ssh and Docker, and three boards that have only systemd and sshd.
+"""A reader follows docs/guide/start/tutorial.md on a laptop with ssh and Docker, and three boards that have only systemd and sshd.
 
 A registry on the switch stands for Docker Hub, and a real ntfy there for ntfy.sh. HTTPS requests and the rows of the database
 show whether each section has done what it says. The reader also follows secrets.md, which continues the tutorial.
@@ -22,7 +22,7 @@ from lib.webhooks import Webhooks
 
 pytestmark = pytest.mark.story
 
-PAGE, SECRETS = "tutorial.md", "secrets.md"
+PAGE, SECRETS = "start/tutorial.md", "run/secrets.md"
 THREE = ("pi-1", "pi-2", "pi-3")
 ADDRESS = f"{PREFIX}.50"
 PASSPHRASE = "a long passphrase, kept elsewhere\n"

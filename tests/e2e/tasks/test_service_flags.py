@@ -1,6 +1,6 @@
 """Each flag of `docker service create` has an effect or is refused, with both clients.
 
-docs/service-flags.md is made from the tables below. ES_REWRITE=1 updates it.
+docs/guide/reference/service-flags.md is made from the tables below. ES_REWRITE=1 updates it.
 """
 import os
 import re
@@ -149,7 +149,7 @@ def read(path):
 
 
 def test_document(lab):
-    """Docs/service-flags.md lists all flags of Docker's client."""
+    """The page lists all flags of Docker's client."""
     rows = {flag.split()[0]: "works" for flag, _, _ in CONTAINER_FLAGS}
     rows |= {flag.split()[0]: verdict for flag, _, verdict in REFUSED_FLAGS}
     for flag, _, scenario in ORCHESTRATION_FLAGS:
@@ -170,5 +170,5 @@ def test_document(lab):
             "| Flag | In edgeswarm |\n|---|---|\n"
             + "".join(f"| `{flag}` | {verdict} |\n" for flag, verdict in sorted(rows.items()) if verdict != "works"))
     if os.environ.get("ES_REWRITE"):
-        lab.write(f"{ROOT}/docs/service-flags.md", text)
-    assert read("docs/service-flags.md") == text, "expected the present table"
+        lab.write(f"{ROOT}/docs/guide/reference/service-flags.md", text)
+    assert read("docs/guide/reference/service-flags.md") == text, "expected the present table"

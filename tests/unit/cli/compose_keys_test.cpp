@@ -41,7 +41,7 @@ std::string page_of_keys() {
       "`tests/unit/cli/compose_keys_test.cpp` makes this page from the table that `stack deploy` "
       "uses.\nA *translated* key becomes the nearest setting of a service. An *ignored* key causes "
       "a warning.\nA *refused* key, like an unknown one, is an error. Keys that begin with `x-` "
-      "are free.\n[Compose files](compose-files.md) describes the translations.\n";
+      "are free.\n[Compose files](../run/compose.md) describes the translations.\n";
   constexpr const char* kWords[] = {"supported", "translated", "ignored", "refused"};
   std::string section = "?";
   for (const KeyGroup& group : key_groups()) {
@@ -58,8 +58,8 @@ std::string page_of_keys() {
   return page;
 }
 
-TEST_CASE("docs/compose-keys.md is current") {
-  constexpr const char* kPage = "docs/compose-keys.md";
+TEST_CASE("docs/guide/reference/compose-keys.md is current") {
+  constexpr const char* kPage = "docs/guide/reference/compose-keys.md";
   if (std::getenv("ES_REWRITE") != nullptr) std::ofstream(kPage) << page_of_keys();
   std::stringstream stored;
   stored << std::ifstream(kPage).rdbuf();

@@ -312,7 +312,7 @@ TEST_CASE("the guide lists each kind of problem") {
   std::string table = "| kind | when |\n|---|---|\n";
   for (const problems::Kind& kind : problems::kKinds)
     table += "| `" + std::string(kind.name) + "` | " + std::string(kind.meaning) + " |\n";
-  check_generated_table("docs/guide/monitoring.md", table);
+  check_generated_table("docs/guide/reference/problems.md", table);
 }
 
 TEST_CASE("status shows problems first, and no control characters") {

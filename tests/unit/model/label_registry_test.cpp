@@ -54,7 +54,7 @@ TEST_CASE("a stored label may get another value, unless it is a setting and that
 }
 
 #ifdef ES_SAMPLE_OBJECTS
-TEST_CASE("docs/labels.md lists each label") {
+TEST_CASE("docs/guide/reference/labels.md lists each label") {
   constexpr const char* kInternal = "*only edgeswarm sets it*";
   const std::map<std::string, const char*> meanings{
       {"unhealthy", "what a failed health check causes: `report` or `restart`"},
@@ -63,7 +63,7 @@ TEST_CASE("docs/labels.md lists each label") {
       {"affinity", "the replicated services with the same value run on one node"},
       {"binds", "`shared`: its bind mounts are the same on all nodes, and tie it to none"},
       {"depends-on", "as `--depends-on`"},
-      {"devices", "as `--device`; see [task settings](task-settings.md)"},
+      {"devices", "as `--device`; see [devices](../run/containers.md#devices-and-privileges)"},
       {"shared-devices", "as `--shared-device`"},
       {"device-cgroup-rules", "as `--device-cgroup-rule`"},
       {"group-add", "as `--host-group`"},
@@ -76,10 +76,10 @@ TEST_CASE("docs/labels.md lists each label") {
       {"floating-addr", "as `--floating-addr`"},
       {"floating-addr.follow",
        "`true`: the floating address [follows this "
-       "service](guide/networks.md#give-a-service-an-address-on-the-lan)"},
+       "service](../run/networks.md#give-a-service-an-address-on-the-lan)"},
       {"network-mode", "as `network_mode` of Compose"},
       {"create-host-paths", "the sources of bind mounts that are created if they are missing"},
-      {"schedule", "as `--schedule`; see [scheduled jobs](scheduled-jobs.md)"},
+      {"schedule", "as `--schedule`; see [scheduled jobs](../run/jobs.md)"},
       {"schedule.timezone", "as `--schedule-timezone`"},
       {"schedule.concurrency", "as `--schedule-concurrency`"},
       {"schedule.missed", "as `--schedule-missed`"},
@@ -89,14 +89,14 @@ TEST_CASE("docs/labels.md lists each label") {
       {"reschedule.rebalance-delay", "as `--reschedule-rebalance-delay`"},
       {"addresses", "its static addresses, as `ipv4_address` of Compose"},
       {"reserved-addresses", "the addresses that are kept for such services"},
-      {"volume.mirror", "as `--mirror`; see [data](guide/data.md)"},
+      {"volume.mirror", "as `--mirror`; see [mirrors](../data/mirrors.md)"},
       {"volume.failover", "as `--failover`"},
       {"volume.freeze-timeout", "how long its tasks may be frozen for a copy"},
       {"volume.disposable", "`true`: its tasks may start on another node without its data"},
       {"managers.replace-delay", "as `--manager-replace-delay`"},
-      {"manager-candidate", "`true`: it may [replace a manager](guide/managers.md)"},
+      {"manager-candidate", "`true`: it may [replace a manager](../operate/cluster.md)"},
       {"container-name",
-       "its [name](compose-files.md#names-of-containers); a final `#` is the slot"},
+       "its [name](../run/compose.md#names-of-containers); a final `#` is the slot"},
       {"files.", kInternal},
       {"one-off", kInternal},
       {"stack.in-place", kInternal},
@@ -116,7 +116,7 @@ TEST_CASE("docs/labels.md lists each label") {
     table += "| `" + name + (name.ends_with('.') ? "*" : "") + "` | " +
              kPlaces[static_cast<int>(label.place)] + " | " + meaning->second + " |\n";
   }
-  check_generated_table("docs/labels.md", table);
+  check_generated_table("docs/guide/reference/labels.md", table);
 }
 
 TEST_CASE("only a new setting in its place needs a feature level") {
