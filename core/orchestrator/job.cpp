@@ -5,7 +5,9 @@
 #include "core/model/task_devices.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/state/constraint.h"
+#include "core/state/dirty.h"
 #include "core/state/reservations.h"
+#include "core/state/waiting.h"
 
 namespace es::orchestrator {
 
@@ -30,6 +32,13 @@ bool has_completed(const Slot& slot) {
   });
 }
 
+// A run of a scheduled job outlasts an update, unless it still waits for a node. The update may be what
+// it waits for, and it holds up all later runs.
+bool waits_with_old_spec(const Round& round, const Service& service, const Task& task) {
+  return state::needs_node(task) &&
+         state::is_dirty(service, task, round.draft.node(task.node_id).get());
+}
+
 // Restarts failed tasks. Shuts down only tasks that would do the work twice: the slot has
 // completed, maybe on a node that was drained or cut off, or a later task continues it (a leader
 // was lost before it had written all of a large change).
@@ -40,7 +49,7 @@ void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service
     if (!may_still_complete(*task)) continue;
     const bool on_invalid_node = is_on_invalid_node(round, *task);
     const bool has_successor = task->id != last.id && may_still_complete(last);
-    if (has_completed(slot)) {
+    if (has_completed(slot) || waits_with_old_spec(round, service, *task)) {
       round.set_desired(*task, TaskState::kShutdown);
     } else if (!on_invalid_node && !is_terminal(task->status.state)) {
       continue;
