@@ -1,5 +1,5 @@
-# The client, which the presets client-* build in place of everything else (decision 0065). Some of these files also have
-# functions for the daemon; the linker drops those before it looks for what they call.
+# The client, which the presets client-* build in place of everything else (docs/internals/design/code.md#the-client). Some of these files
+# also have functions for the daemon; the linker drops those before it looks for what they call.
 
 # client_library(NAME DIRECTORY PATTERN...): the objects of the files DIRECTORY/PATTERN.cpp.
 function(client_library name directory)

@@ -1,4 +1,5 @@
-// The client: the command line for laptops, without the daemon and services/onboard (decision 0065).
+// The client: the command line for laptops, without the daemon and services/onboard
+// (docs/internals/design/code.md#the-client).
 
 #include "services/client/cli/cli.h"
 #include "services/client/cli/onboard.h"

@@ -5,7 +5,7 @@ body:
   - type: markdown
     attributes:
       value: |
-        Thank you for trying edgeswarm on hardware. `docs/guide/acceptance.md` describes the test.
+        Thank you for trying edgeswarm on hardware. `docs/guide/start/install.md#test-your-boards` describes the test.
         Please name the models of your boards in the title.
   - type: textarea
     id: report

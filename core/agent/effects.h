@@ -19,7 +19,7 @@
 namespace es::agent {
 
 // What a task needs on its node is acquired before its container starts, and released after the
-// container is gone (docs/checklists/need.md).
+// container is gone (CONTRIBUTING.md#a-need-of-tasks).
 
 // Pull the image and mount a root file system. Result: Agent::prepared.
 struct MountImage {

@@ -1,6 +1,7 @@
 #pragma once
-// Decides when a board is short of memory, and which task ends for it (docs/decisions/0060). The
-// host measures, and passes the result to the agent as an event.
+// Decides when a board is short of memory, and which task ends for it
+// (docs/internals/design/tasks.md#resources). The host measures, and passes the result to the agent
+// as an event.
 
 #include <cstdint>
 #include <span>

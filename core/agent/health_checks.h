@@ -1,6 +1,7 @@
 #pragma once
 // HealthChecks: decides when the containers of a node are probed, and what the results mean. The
-// rules are Docker's (docs/decisions/0014), but there are more probes until the first success.
+// rules are Docker's (docs/internals/design/tasks.md#health-checks), but there are more probes
+// until the first success.
 
 #include <map>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // Without a leader, a task waits only for the dependencies that its own node runs: nothing is known
-// about the others (docs/decisions/0049).
+// about the others (docs/internals/design/releases.md#dependencies).
 
 #include <map>
 

@@ -1,6 +1,7 @@
 #pragma once
-// The restart policy, as a node applies it while it has no leader (docs/decisions/0027). It cannot
-// create a task, so it starts another container for the one that has ended.
+// The restart policy, as a node applies it while it has no leader
+// (docs/internals/design/tasks.md#lost-nodes). It cannot create a task, so it starts another
+// container for the one that has ended.
 
 #include "core/agent/local_task.h"
 

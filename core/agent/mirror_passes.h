@@ -1,6 +1,6 @@
 #pragma once
 // MirrorPasses: decides when this node copies its volumes to their mirrors, and when it hands one
-// over (docs/decisions/0054).
+// over (docs/internals/design/volumes.md#mirrors).
 
 #include <functional>
 #include <map>

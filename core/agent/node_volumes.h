@@ -1,6 +1,6 @@
 #pragma once
 // NodeVolumes: the named volumes and the mirrors on this node's disk. It reports them, and changes
-// them as the leader's assignments say (docs/decisions/0026 and 0054).
+// them as the leader's assignments say (docs/internals/design/volumes.md#bindings and #mirrors).
 
 #include <map>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// When the container of a guest may run in the network of its owner (docs/decisions/0092). Both are on
-// this node, so the answers need no leader.
+// When the container of a guest may run in the network of its owner
+// (docs/internals/design/networks.md#guests). Both are on this node, so the answers need no leader.
 
 #include "core/agent/local_tasks.h"
 

@@ -13,7 +13,8 @@
 namespace es::agent {
 
 // How long a state before `running` may stay unreported, so that a quick start is one log entry
-// (docs/decisions/0001). Clients see these states later by at most this much.
+// (docs/internals/design/consensus.md#batches). Clients see these states later by at most this
+// much.
 constexpr Duration kReportDelay = milliseconds(100);
 // Limit for the tasks in one report, so that it fits into a frame even with the longest texts. A
 // node may know more tasks if most of them have ended.

@@ -69,7 +69,7 @@ class TaskController {
   void request_restart(TaskId id);
 
   // Replaces the task's container if its devices have returned or changed. That needs no leader, and is no
-  // failure of the task (docs/decisions/0045). Returns when to call it again.
+  // failure of the task (docs/internals/design/tasks.md#devices). Returns when to call it again.
   Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
   // Stops the guests that have lost their owner, and the owners that have waited for their guests.
   // Call it after each change of a container.

@@ -1,5 +1,6 @@
 #pragma once
-// The rules by which a task waits for its devices, and follows them when they change (decision 0045).
+// The rules by which a task waits for its devices, and follows them when they change
+// (docs/internals/design/tasks.md#devices).
 
 #include "core/agent/local_tasks.h"
 #include "core/agent/node_devices.h"

@@ -1,6 +1,6 @@
 #pragma once
 // ProblemTracker: turns what a manager observes into a history of problems, and decides what each
-// receiver of alerts must be told (docs/decisions/0068).
+// receiver of alerts must be told (docs/internals/design/operation.md#alerts).
 //
 // Every manager has one. Only the sender observes: the leader or, without one, the manager with the
 // lowest ID among those that reach each other. The others merge its history, so that they can go on.

@@ -1,6 +1,6 @@
 #pragma once
 // The failures of tasks, as events of the history. The restart policy deals with them, so they are
-// no problems, and no receiver of alerts is told (docs/decisions/0068).
+// no problems, and no receiver of alerts is told (docs/internals/design/operation.md#alerts).
 
 #include <optional>
 #include <vector>

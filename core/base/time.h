@@ -1,7 +1,7 @@
 #pragma once
 // Time as values. The core never reads a clock; each event carries the time. Instant is monotonic
 // and valid only within one run of a process. WallTime is for display, certificates and schedules; consensus
-// never relies on it (docs/principles.md).
+// never relies on it (CONTRIBUTING.md#principles).
 
 #include <compare>
 #include <cstdint>

@@ -1,6 +1,7 @@
 #pragma once
-// DependencyWatch: decides which tasks must wait for a dependency (docs/decisions/0049). The answer
-// travels with the assignment, as Task::waits_for, and never enters the log.
+// DependencyWatch: decides which tasks must wait for a dependency
+// (docs/internals/design/releases.md#dependencies). The answer travels with the assignment, as
+// Task::waits_for, and never enters the log.
 
 #include <cstdint>
 #include <map>

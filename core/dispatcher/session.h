@@ -25,7 +25,7 @@ constexpr size_t kMaxTasksPerMessage = 100;
 // one message can be sent while the previous one is acknowledged.
 constexpr size_t kMaxBytesPerMessage = 128u << 10;
 // Limit for the bytes in flight to one agent. A single message may be larger. Must stay far below
-// the send queue of the bulk connection (docs/decisions/0008).
+// the send queue of the bulk connection (docs/internals/design/networks.md#connections).
 constexpr size_t kWindowBytes = 256u << 10;
 
 // After this time, plus the time that a link of kMinLinkBytesPerSecond needs, everything in flight

@@ -1,6 +1,6 @@
 #pragma once
 // Context: what the decisions about images read, and where they put their results
-// (docs/decisions/0017-image-distribution.md).
+// (docs/internals/design/images.md#distribution).
 
 #include <cstdint>
 #include <optional>

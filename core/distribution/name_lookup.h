@@ -1,6 +1,6 @@
 #pragma once
 // NameLookup: decides which image a name without a digest means, and so which source is trusted to
-// say it (docs/decisions/0017-image-distribution.md, "Resolving a name").
+// say it (docs/internals/design/images.md#names).
 
 #include <optional>
 #include <string>

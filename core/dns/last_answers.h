@@ -1,6 +1,7 @@
 #pragma once
 // LastAnswers: the last addresses of the hosts that a node has looked up for itself, for times when no
-// name server responds. A node has one copy in memory, and one on its card (docs/decisions/0087).
+// name server responds. A node has one copy in memory, and one on its card
+// (docs/internals/design/networks.md#name-lookups).
 
 #include <cstdint>
 #include <string>

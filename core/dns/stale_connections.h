@@ -1,6 +1,6 @@
 #pragma once
 // StaleConnections: decides when a node ends the connections to and from a task which can
-// no longer end them itself. See decision 0013.
+// no longer end them itself. See docs/internals/design/networks.md#load-balancing.
 //
 // Each decision is made once, for the connections that exist then. Later ones are left alone,
 // because the tasks of a lost node still work if only its daemon is down.

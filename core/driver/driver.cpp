@@ -100,8 +100,8 @@ void Driver::disconnect_due(Instant now) {
 }
 
 // Uses this machine's clock, which may be wrong: one renewal too early or too late does no harm
-// (docs/principles.md). A clock that is behind the certificate is certainly wrong, for example in
-// 1970, and is checked again later.
+// (CONTRIBUTING.md#principles). A clock that is behind the certificate is certainly wrong, for
+// example in 1970, and is checked again later.
 void Driver::arm_renewal(WallTime now) {
   const ports::CertificateValidity validity = ports_.signer.validity();
   const WallTime renew_at =

@@ -16,7 +16,8 @@ constexpr size_t kMaxControlCommandBytes = 16 << 10;
 
 // At 2 Mbit/s, 100 kB take as long as an election timeout. On the control channel, they would delay
 // the heartbeats behind them, and the leader that sends them would be voted out. All messages of
-// one kind use the same channel, to keep their order (docs/decisions/0008). Commands need no order.
+// one kind use the same channel, to keep their order
+// (docs/internals/design/networks.md#connections). Commands need no order.
 bool is_bulk(const node::Body& body, size_t bytes) {
   if (const auto* message = std::get_if<raft::Message>(&body)) {
     return std::holds_alternative<raft::Append>(message->body) ||

@@ -1,5 +1,6 @@
-// Relays messages between the leader and a worker that cannot reach it (docs/decisions/0028).
-// node::SessionRouter decides which messages take this way.
+// Relays messages between the leader and a worker that cannot reach it
+// (docs/internals/design/networks.md#connections). node::SessionRouter decides which messages take
+// this way.
 
 #include <utility>
 

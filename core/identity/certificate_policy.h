@@ -1,8 +1,8 @@
 #pragma once
 // How long node certificates are valid, and when nodes renew them. An expired certificate does not
-// exclude a node: TLS ignores the dates on purpose (docs/principles.md), because boards without a
-// clock battery start in 1970. Such a board can join, and a board that was off for a year can renew
-// its certificate.
+// exclude a node: TLS ignores the dates on purpose (CONTRIBUTING.md#principles), because boards
+// without a clock battery start in 1970. Such a board can join, and a board that was off for a year
+// can renew its certificate.
 
 #include <algorithm>
 

@@ -1,7 +1,8 @@
 #pragma once
-// Founding: whether the first board of a site creates its cluster (docs/decisions/0074). Silence
-// does not show that there is no cluster, because its boards may be off. A majority of boards that
-// are in none does: the cluster was founded by a majority, too.
+// Founding: whether the first board of a site creates its cluster
+// (docs/internals/design/boards.md#new-sites). Silence does not show that there is no cluster,
+// because its boards may be off. A majority of boards that are in none does: the cluster was
+// founded by a majority, too.
 
 #include <cstddef>
 #include <string>

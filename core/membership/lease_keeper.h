@@ -1,6 +1,7 @@
 #pragma once
 // LeaseKeeper: decides when one link of a member uses its last leased address without a lease
-// (docs/decisions/0085). It is no DHCP client: the board's network manager goes on asking.
+// (docs/internals/design/networks.md#node-addresses). It is no DHCP client: the board's network
+// manager goes on asking.
 
 #include <cstdint>
 #include <optional>

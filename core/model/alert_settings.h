@@ -1,5 +1,5 @@
 #pragma once
-// AlertSettings: where the cluster posts its problems (docs/decisions/0068).
+// AlertSettings: where the cluster posts its problems (docs/internals/design/operation.md#alerts).
 
 #include <algorithm>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #pragma once
-// The bind mounts with which a task asks for the API of its node (docs/decisions/0038).
+// The bind mounts with which a task asks for the API of its node
+// (docs/internals/design/operation.md#dockers-socket).
 
 #include <string>
 
@@ -10,7 +11,7 @@ namespace es {
 // Docker's directory of volumes. A task that has the API gets edgeswarm's in its place.
 constexpr const char* kDockerVolumesPath = "/var/lib/docker/volumes";
 
-// What the socket of a task allows (docs/decisions/0094).
+// What the socket of a task allows (docs/internals/design/operation.md#dockers-socket).
 enum class ApiAccess : uint8_t { kReadOnly, kFull };
 
 // Returns the normalized path, with /run for /var/run, which is a link to it.

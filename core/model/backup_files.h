@@ -1,7 +1,7 @@
 #pragma once
 // The files of scheduled backups: their names, which one is the base of the next, and which ones stay
-// (docs/formats/backup.md). The names say all this, because neither the board with the disk nor a rule
-// off the site can read a file.
+// (docs/internals/formats/backup.md). The names say all this, because neither the board with the
+// disk nor a rule off the site can read a file.
 
 #include <cstdint>
 #include <optional>

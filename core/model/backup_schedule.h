@@ -1,6 +1,6 @@
 #pragma once
 // BackupSchedule: when the leader makes a backup, where it goes, and how the last one ended
-// (docs/decisions/0069-scheduled-backups.md).
+// (docs/internals/design/volumes.md#backups).
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,7 @@
 #pragma once
 // Channel: what the cluster knows about one series of bundles, whether they come from a URL or from
-// a file (docs/decisions/0071). core/orchestrator/channels.h has the rules by which it changes.
+// a file (docs/internals/design/bundles.md#channels). core/orchestrator/channels.h has the rules by
+// which it changes.
 
 #include <algorithm>
 #include <array>
@@ -131,7 +132,8 @@ struct ChannelUpgrade {
 };
 
 // A release can take the way to the server of its channel away, as a VPN does that takes all routes. So
-// a header must come after it, or the services that can do that go back (docs/decisions/0106).
+// a header must come after it, or the services that can do that go back
+// (docs/internals/design/bundles.md#the-updater).
 enum class CheckPhase : uint8_t {
   kNone = 0,
   kDeploying = 1,   // Such a release is under way, so a header proves nothing yet.

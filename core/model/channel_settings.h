@@ -1,6 +1,7 @@
 #pragma once
 // ChannelSettings: what bundles have put in the place of the managers' bundle-url and bundle-window
-// (docs/decisions/0097). A URL may have a password, so no status, log or report shows one.
+// (docs/internals/design/bundles.md#channels). A URL may have a password, so no status, log or
+// report shows one.
 
 #include <string>
 #include <vector>

@@ -126,7 +126,7 @@ struct Cluster {
   JoinSecrets join_secrets;
   RootCa root_ca;
   std::vector<std::string> gossip_keys;  // 16 bytes each; the first encrypts, all decrypt
-  // The highest time that a leader has stamped (docs/principles.md)
+  // The highest time that a leader has stamped (CONTRIBUTING.md#principles)
   WallTime time_floor;
   std::vector<NodeId> removed_nodes;  // at most kMaxRemovedNodes; their certificates are refused
   uint64_t next_raft_id = 1;

@@ -1,7 +1,8 @@
 #pragma once
-// How the files and directories of a stack reach a node (docs/decisions/0064). A small one
-// is a tar archive that is cut into parts, one config each. The target of a config says what the
-// node does with it, because Docker's clients keep targets, but drop unknown fields:
+// How the files and directories of a stack reach a node
+// (docs/internals/design/releases.md#project-files). A small one is a tar archive that is cut into
+// parts, one config each. The target of a config says what the node does with it, because Docker's
+// clients keep targets, but drop unknown fields:
 //
 //   /.edgeswarm/mount/PART/PATH    the archive is mounted read-only at /PATH
 //   /.edgeswarm/fill/PART/PATH     it is merged into the volume at /PATH

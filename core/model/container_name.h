@@ -1,6 +1,7 @@
 #pragma once
 // The name that the containers of a slot have one after the other, as with Docker Compose
-// (docs/decisions/0093). Without it, a container has the name of its task, as in Swarm.
+// (docs/internals/design/releases.md#compose). Without it, a container has the name of its task, as
+// in Swarm.
 
 #include <algorithm>
 #include <cstdint>

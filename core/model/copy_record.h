@@ -1,6 +1,7 @@
 #pragma once
-// CopyRecord: what a copy of a volume knows about itself (docs/decisions/0109). It lies on the copy's
-// board, and travels with moves, mirrors and backups, so it outlasts the cluster's tables.
+// CopyRecord: what a copy of a volume knows about itself (docs/internals/design/volumes.md#copies).
+// It lies on the copy's board, and travels with moves, mirrors and backups, so it outlasts the
+// cluster's tables.
 
 #include <optional>
 #include <string>

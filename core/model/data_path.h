@@ -1,6 +1,7 @@
 #pragma once
 // Data path: the way that the packets of tasks take, through the tunnel to another node or out to
-// the LAN. It can be dead while the node itself works. See decision 0033.
+// the LAN. It can be dead while the node itself works. See
+// docs/internals/design/networks.md#data-paths.
 
 #include <algorithm>
 #include <array>

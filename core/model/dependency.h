@@ -1,6 +1,6 @@
 #pragma once
 // Dependency: a service that must have reached a condition before a container of another one
-// starts, as with `depends_on` of Compose (docs/decisions/0049).
+// starts, as with `depends_on` of Compose (docs/internals/design/releases.md#dependencies).
 
 #include <array>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #pragma once
-// DiskFault: how the disk of a node's volumes has failed while the node runs (docs/decisions/0077).
+// DiskFault: how the disk of a node's volumes has failed while the node runs
+// (docs/internals/design/volumes.md#damage).
 
 #include <array>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #pragma once
-// DiskSpace: the one rule for whether a file system has room, in bytes and in inodes (docs/decisions/0079).
+// DiskSpace: the one rule for whether a file system has room, in bytes and in inodes
+// (docs/internals/design/images.md#room).
 
 #include <algorithm>
 #include <cstdint>

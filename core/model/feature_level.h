@@ -9,8 +9,8 @@
 // (core/base/fields.h).
 //
 // A binary on trial behaves as if it had the level of the previous binary
-// (docs/formats/upgrade.md). So a new format of any file in the data directory needs a new level,
-// too.
+// (docs/internals/formats/upgrade.md). So a new format of any file in the data directory needs a
+// new level, too.
 
 #include <cstdint>
 #include <string_view>

@@ -1,6 +1,6 @@
 #pragma once
 // FloatingAddress: an IPv4 address on the boards' LAN that one of them holds at a time. It is a
-// label of the cluster. See decision 0047.
+// label of the cluster. See docs/internals/design/networks.md#floating-address.
 
 #include <cstdint>
 #include <string>
@@ -14,7 +14,8 @@
 namespace es {
 
 constexpr const char* kFloatingAddressLabel = "edgeswarm.floating-addr";
-// The address prefers a board on which a task of the service with this label serves (decision 0107).
+// The address prefers a board on which a task of the service with this label serves
+// (docs/internals/design/networks.md#floating-address).
 constexpr const char* kFollowLabel = "edgeswarm.floating-addr.follow";
 
 // The probes before the address is used. RFC 5227 §2.1.1 has as many, but takes 4 to 7 s for them.

@@ -1,6 +1,6 @@
 #pragma once
 // The sources of bind mounts. One that holds data ties its slot to its node, as a volume does
-// (docs/decisions/0061).
+// (docs/internals/design/volumes.md#bindings).
 
 #include <array>
 #include <string>

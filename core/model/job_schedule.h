@@ -1,5 +1,5 @@
 #pragma once
-// JobSchedule: when a job runs, as the labels of its service say (docs/scheduled-jobs.md).
+// JobSchedule: when a job runs, as the labels of its service say (docs/guide/run/jobs.md).
 
 #include <array>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 // SignedKeyList: the list of the keys that may sign bundles, as the cluster stores it and passes it
-// on (docs/decisions/0096-the-root-key.md). The core only orders lists. Each board verifies the text
-// against its own root key.
+// on (docs/internals/design/security.md#the-root-key). The core only orders lists. Each board
+// verifies the text against its own root key.
 
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +17,7 @@ constexpr size_t kMaxKeyListBytes = 5 << 10;
 // The document of GET and POST /key-list.
 struct SignedKeyList {
   uint64_t version = 0;   // 0: there is no list
-  std::string text = {};  // one line without its line feed (docs/formats/bundle.md)
+  std::string text = {};  // one line without its line feed (docs/internals/formats/bundle.md)
 
   static constexpr auto kFields = field_list(field(1, "Version", &SignedKeyList::version),
                                              field(2, "Text", &SignedKeyList::text));

@@ -1,7 +1,7 @@
 #pragma once
 // The labels that begin with "edgeswarm.": the settings for which Docker's API has no fields
-// (docs/decisions/0044). One table says where each may stand, which version knows it, and which
-// values it can have.
+// (docs/internals/design/tasks.md#labels). One table says where each may stand, which version knows
+// it, and which values it can have.
 
 #include <cstdint>
 

@@ -18,12 +18,13 @@ constexpr Duration kMaxDuration = hours(int64_t{100} * 365 * 24);
 constexpr size_t kMaxTasksPerNode = 2'000;
 
 // Commands that would exceed these limits are refused. Each network and each port that all nodes
-// publish costs firewall rules, and each port a socket, on every node (docs/decisions/0012).
+// publish costs firewall rules, and each port a socket, on every node
+// (docs/internals/design/networks.md#routing).
 constexpr size_t kMaxNetworksPerCluster = 1'024;
 constexpr size_t kMaxPortsPerCluster = 2'048;
 
-// Secrets and configs together (docs/decisions/0015). Their sizes count towards
-// state::kMaxStateBytes.
+// Secrets and configs together (docs/internals/design/security.md#secrets). Their sizes count
+// towards state::kMaxStateBytes.
 constexpr size_t kMaxFilesPerCluster = 1'024;
 // All secrets and configs of one task, which has its own copies in memory. Must be above the size
 // of the largest single file.

@@ -1,6 +1,6 @@
 #pragma once
 // Lineage: which data a copy of a volume holds, and which states of that data it descends from
-// (docs/decisions/0109). No clock has a part in it.
+// (docs/internals/design/volumes.md#copies). No clock has a part in it.
 
 #include <array>
 #include <cstdint>

@@ -19,8 +19,8 @@ constexpr std::string_view kJournald = "journald";
 constexpr std::string_view kNoLog = "none";
 inline constexpr std::array kLogDrivers{kJournald, kJsonFile, kLocalLog, kMemoryLog, kNoLog};
 
-// How much of the newest output of each task is kept in memory at most (docs/formats/shim.md).
-// Smaller boards keep less.
+// How much of the newest output of each task is kept in memory at most
+// (docs/internals/formats/shim.md). Smaller boards keep less.
 constexpr int64_t kMaxLogBytes = 2 << 20;
 // For logs on disk, if the service does not set max-size and max-file. These are the defaults of
 // Docker's driver `local`.

@@ -1,6 +1,7 @@
 #pragma once
-// ManagerPolicy: how many managers the cluster keeps by itself (docs/decisions/0053). Its settings
-// are labels of the cluster, and the mark of a candidate is a label of its node.
+// ManagerPolicy: how many managers the cluster keeps by itself
+// (docs/internals/design/consensus.md#managers). Its settings are labels of the cluster, and the
+// mark of a candidate is a label of its node.
 
 #include <string_view>
 

@@ -46,7 +46,7 @@ struct VolumeDriver {
 };
 
 // Labels and driver count only on a node that does not have the volume yet, except for the volumes
-// of a stack (docs/decisions/0042).
+// of a stack (docs/internals/design/releases.md#deploys).
 struct VolumeOptions {
   bool no_copy = false;  // an empty volume does not get the files that the image has at the target
   Labels labels;

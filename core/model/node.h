@@ -1,6 +1,6 @@
 #pragma once
 // Node: a member of the cluster. Whether it is alive is not stored here; gossip finds that out, and
-// it never enters the log (docs/principles.md).
+// it never enters the log (CONTRIBUTING.md#principles).
 
 #include <array>
 #include <cstdint>
@@ -61,7 +61,8 @@ struct NodeSpec {
 struct NodeDescription {
   std::string hostname;
   Platform platform;
-  // allocatable: board total - system reserve - what edgeswarm itself takes (docs/principles.md)
+  // allocatable: board total - system reserve - what edgeswarm itself takes
+  // (CONTRIBUTING.md#principles)
   Resources resources;
   std::string engine_version;
   Labels engine_labels;

@@ -1,5 +1,6 @@
 #pragma once
-// The devices of a node, and the bindings of tasks to them (docs/decisions/0045).
+// The devices of a node, and the bindings of tasks to them
+// (docs/internals/design/tasks.md#devices).
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #pragma once
 // NodeLans: the ranges in which a node has addresses of its own. Ranges that it only has a route to
-// do not count. See decision 0086.
+// do not count. See docs/internals/design/networks.md#routing.
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // The kinds of problems that `status` and alerts report. Users filter by their names, so these never
-// change. The list in docs/guide/monitoring.md is made from this table.
+// change. The list in docs/guide/operate/monitoring.md is made from this table.
 
 #include <string_view>
 

@@ -1,6 +1,6 @@
 #pragma once
 // The rolling reboot of `node reboot`: what the cluster stores about it, and what each node reports
-// (docs/decisions/0090-rolling-reboot.md).
+// (docs/internals/design/boards.md#reboots).
 
 #include <array>
 #include <cstdint>

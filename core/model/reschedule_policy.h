@@ -1,6 +1,7 @@
 #pragma once
-// ReschedulePolicy: how long the cluster waits for a node (docs/decisions/0027). Docker's API has no
-// fields for these settings, and its clients drop unknown ones, so they are labels of the cluster.
+// ReschedulePolicy: how long the cluster waits for a node
+// (docs/internals/design/tasks.md#lost-nodes). Docker's API has no fields for these settings, and
+// its clients drop unknown ones, so they are labels of the cluster.
 
 #include <array>
 #include <string_view>

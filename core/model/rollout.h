@@ -1,6 +1,7 @@
 #pragma once
-// Rollout: what a release that is under way has done to one service (docs/decisions/0076). It is a
-// part of the service, so it is written together with the change that it describes.
+// Rollout: what a release that is under way has done to one service
+// (docs/internals/design/releases.md#deploys). It is a part of the service, so it is written
+// together with the change that it describes.
 
 #include <array>
 #include <cstdint>
@@ -10,7 +11,7 @@
 
 namespace es {
 
-// How far a release is with one service. docs/ARCHITECTURE.md has the state diagram.
+// How far a release is with one service. docs/internals/architecture.md has the state diagram.
 enum class RolloutStage : uint8_t {
   kPending = 0,        // It waits for its turn.
   kUpdating = 1,       // It has its new specification, and no verdict.

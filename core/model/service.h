@@ -199,7 +199,7 @@ struct Service {
   ServiceEndpoint endpoint;
   bool is_rebalancing = false;  // set by `service rebalance` until no task has a better node
   // The last update sent `spec` again. Clients then see it as the previous one, too, although a
-  // rollback still goes to `previous_spec` (docs/decisions/0038).
+  // rollback still goes to `previous_spec` (docs/internals/design/operation.md#dockers-socket).
   bool is_spec_repeated = false;
   std::vector<DeviceBinding> device_bindings = {};  // the newest last
   // No task of `previous_spec` has outlasted its monitor period, so nothing rolls back to it.

@@ -1,6 +1,7 @@
 #pragma once
-// SetAside: why a volume is an old copy of another (docs/decisions/0082). It is a part of the volume's
-// record on its node, which reports it. The name of such a copy is only for people.
+// SetAside: why a volume is an old copy of another (docs/internals/design/volumes.md#copies). It is
+// a part of the volume's record on its node, which reports it. The name of such a copy is only for
+// people.
 
 #include <array>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 // SiteIdentity: the name by which bundles, alerts and reports call the cluster, and the keys to which
-// bundles are sealed (docs/decisions/0095).
+// bundles are sealed (docs/internals/design/bundles.md#sealing).
 
 #include <string>
 #include <string_view>

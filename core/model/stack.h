@@ -1,6 +1,7 @@
 #pragma once
 // Stack: the objects that have the same value of one label. Clients read the compose files; the
-// daemon treats only a stack's secrets, configs and volumes specially (docs/decisions/0042).
+// daemon treats only a stack's secrets, configs and volumes specially
+// (docs/internals/design/releases.md#deploys).
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 // StackRelease: the services of a stack as one deploy has asked for them. The leader applies, judges
-// and undoes it, and `stack rollback` returns to it (docs/decisions/0076).
+// and undoes it, and `stack rollback` returns to it (docs/internals/design/releases.md#deploys).
 
 #include <algorithm>
 #include <array>
@@ -157,7 +157,8 @@ struct ReleaseTrial {
 };
 
 // The old versions to which a failed release has gone back may no longer work, as after a migration.
-// So they are on trial, too, and a crash loop of one leads forward again (docs/decisions/0104).
+// So they are on trial, too, and a crash loop of one leads forward again
+// (docs/internals/design/releases.md#going-back).
 struct RollbackTrial {
   // The service whose crash loop has failed the request of this release. It may be of another stack.
   std::string crashed = {};
@@ -255,7 +256,8 @@ struct StackRelease {
     return phase == ReleasePhase::kFailed && !rollback_trial.empty();
   }
 
-  // A bundle removes a stack by a release without services (docs/decisions/0097).
+  // A bundle removes a stack by a release without services
+  // (docs/internals/design/bundles.md#channels).
   bool is_removal() const { return services.empty(); }
   bool has_removed_stack() const { return is_removal() && phase == ReleasePhase::kSucceeded; }
 

@@ -1,6 +1,7 @@
 #pragma once
 // StoredFile: a secret or a config. The cluster stores its content, and gives it to the tasks whose
-// specifications refer to it. Its content never changes (docs/decisions/0015 and 0042).
+// specifications refer to it. Its content never changes
+// (docs/internals/design/security.md#secrets).
 
 #include <array>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 // What the cluster knows about loaded images, which no registry can supply again
-// (docs/decisions/0041-pinned-and-replicated-images.md).
+// (docs/internals/design/images.md#loaded-images).
 
 #include <array>
 #include <cstddef>

@@ -188,7 +188,8 @@ inline bool is_serving(const TaskStatus& status) {
   return status.state == TaskState::kRunning && status.container.health == HealthState::kHealthy;
 }
 
-// Whether a task was shut down only because its node is down (docs/decisions/0027).
+// Whether a task was shut down only because its node is down
+// (docs/internals/design/tasks.md#lost-nodes).
 enum class Connectivity : uint8_t {
   kConnected = 0,
   // Its desired state is `shutdown`, but its node leaves it running until the leader has decided.

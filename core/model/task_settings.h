@@ -1,7 +1,8 @@
 #pragma once
 // TaskSettings: what a task may use of its node. Docker's API has no fields for this in a service,
-// so the settings are container labels of its specification (docs/decisions/0044). Only those
-// count: the labels of an image never do. Lists are separated by commas.
+// so the settings are container labels of its specification
+// (docs/internals/design/tasks.md#labels). Only those count: the labels of an image never do. Lists
+// are separated by commas.
 
 #include <cstddef>
 #include <cstdint>
@@ -93,8 +94,9 @@ Status check_task_setting(std::string_view name, std::string_view value);
 // earlier version can have stored, has no effect. For kNetworkModeLabel, see is_attached_to().
 TaskSettings task_settings_of(const Labels& labels);
 
-// A guest runs in the network namespace of another service, its owner (docs/decisions/0092). Returns
-// the name of the owner, which points into the labels; empty if they are not those of a guest.
+// A guest runs in the network namespace of another service, its owner
+// (docs/internals/design/networks.md#guests). Returns the name of the owner, which points into the
+// labels; empty if they are not those of a guest.
 std::string_view network_owner_of(const Labels& container_labels);
 
 }  // namespace es

@@ -1,6 +1,6 @@
 #pragma once
 // The upgrade of edgeswarm itself: what the cluster rolls out, and what each node reports about it
-// (docs/decisions/0057-upgrades.md).
+// (docs/internals/design/boards.md#upgrades).
 
 #include <array>
 #include <cstdint>
@@ -21,7 +21,7 @@ constexpr Duration kMaxTrialSilence = seconds(30);
 // ends after 10 minutes each, and the boot of the old system.
 constexpr Duration kMaxSystemTrialTime = minutes(30);
 
-// The system of the card image that a node runs (docs/decisions/0073-system-updates.md).
+// The system of the card image that a node runs (docs/internals/design/boards.md#systems).
 struct SystemDescription {
   std::string version;       // empty: the node does not run the card image
   uint32_t card_layout = 0;  // of its boot partition; 0: its system cannot be updated

@@ -1,7 +1,8 @@
 #pragma once
 // VolumeCopy: the cluster's record that a node holds a named local volume. Nodes report their
 // volumes, and the leader binds a copy when it places a task that mounts it
-// (docs/decisions/0026). A host path that ties a slot has such a record, too; its name is the path.
+// (docs/internals/design/volumes.md#bindings). A host path that ties a slot has such a record, too;
+// its name is the path.
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,7 @@
 #pragma once
-// Failover: the promotion of a mirror without a command (docs/decisions/0067). While it is armed, the
-// owner of the volume runs its tasks only with a lease, which the node of the mirror grants.
+// Failover: the promotion of a mirror without a command
+// (docs/internals/design/volumes.md#failover). While it is armed, the owner of the volume runs its
+// tasks only with a lease, which the node of the mirror grants.
 
 #include <array>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // Mirrors: second copies of a volume on other nodes, which no task sees. A move is a mirror that is
-// promoted after its last pass (docs/decisions/0054).
+// promoted after its last pass (docs/internals/design/volumes.md#mirrors).
 
 #include <array>
 #include <cstdint>
@@ -64,7 +64,7 @@ struct PassFindings {
 };
 
 // A pass has found that the volumes of a group must not overwrite their mirrors. These take no more
-// passes, and are either promoted or set aside (docs/decisions/0081).
+// passes, and are either promoted or set aside (docs/internals/design/volumes.md#damage).
 struct MirrorDamage {
   VolumeDamage what;
   bool is_proven = false;  // a file at rest is blank, shorter or gone, and sound in the mirror

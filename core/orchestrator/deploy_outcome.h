@@ -1,6 +1,6 @@
 #pragma once
 // Judges from the tables whether a specification works. Nothing is written for this, so a service
-// that has started stays silent (docs/decisions/0009).
+// that has started stays silent (docs/internals/design/releases.md#going-back).
 
 #include "core/state/draft.h"
 

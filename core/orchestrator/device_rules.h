@@ -1,5 +1,6 @@
 #pragma once
-// What the devices of nodes mean for the tasks that have a node (docs/decisions/0045).
+// What the devices of nodes mean for the tasks that have a node
+// (docs/internals/design/tasks.md#devices).
 
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"

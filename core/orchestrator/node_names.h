@@ -1,7 +1,7 @@
 #pragma once
-// A name selects one node (docs/decisions/0088). The node that has a name keeps it. Another board with
-// that host name gets a suffix from its ID, until the name is free. Names are compared without regard
-// to case, as constraints compare them.
+// A name selects one node (docs/internals/design/consensus.md#node-names). The node that has a name
+// keeps it. Another board with that host name gets a suffix from its ID, until the name is free.
+// Names are compared without regard to case, as constraints compare them.
 
 #include <string>
 

@@ -1,7 +1,8 @@
 #pragma once
 // Decides about the tasks that were shut down because their node went down: when the node is back,
-// either such an original resumes or its replacement stays (docs/decisions/0027; compare Nomad's
-// `disconnect` block with `keep_original`).
+// either such an original resumes or its replacement stays
+// (docs/internals/design/tasks.md#lost-nodes; compare Nomad's `disconnect` block with
+// `keep_original`).
 
 #include "core/orchestrator/round.h"
 

@@ -1,6 +1,7 @@
 #pragma once
-// What a newer key list does to a cluster (docs/decisions/0096-the-root-key.md). Any bundle with an
-// older list may be a thief's, so nothing that it has begun or set may keep a newer one away.
+// What a newer key list does to a cluster (docs/internals/design/security.md#the-root-key). Any
+// bundle with an older list may be a thief's, so nothing that it has begun or set may keep a newer
+// one away.
 
 #include "core/model/key_list.h"
 #include "core/state/draft.h"

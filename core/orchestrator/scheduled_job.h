@@ -1,6 +1,7 @@
 #pragma once
-// Decides when a job starts its next run (docs/decisions/0048). A run is an iteration. Its start and
-// its due time are one write of the service, so no leader can repeat or lose it.
+// Decides when a job starts its next run (docs/internals/design/tasks.md#scheduled-jobs). A run is
+// an iteration. Its start and its due time are one write of the service, so no leader can repeat or
+// lose it.
 
 #include "core/base/result.h"
 #include "core/model/job_schedule.h"

@@ -1,6 +1,6 @@
 #pragma once
 // Brings the tables of a restored cluster in line with what its boards really have
-// (docs/decisions/0056-backup-and-restore.md).
+// (docs/internals/design/volumes.md#restores).
 
 #include "core/base/prng.h"
 #include "core/state/draft.h"

@@ -1,7 +1,8 @@
 #pragma once
 // DataGroup: the services that share data with one service, directly or through others. They must
-// run on one node, so the first of them chooses it for all (docs/decisions/0061). Services with
-// several replicas have a copy on each node, and are in no group unless they have an affinity.
+// run on one node, so the first of them chooses it for all
+// (docs/internals/design/volumes.md#bindings). Services with several replicas have a copy on each
+// node, and are in no group unless they have an affinity.
 
 #include <string>
 #include <vector>

@@ -1,5 +1,6 @@
 #pragma once
-// DeviceConstraint: the nodes on which a task finds its devices (docs/decisions/0045).
+// DeviceConstraint: the nodes on which a task finds its devices
+// (docs/internals/design/tasks.md#devices).
 
 #include <map>
 #include <optional>

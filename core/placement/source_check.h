@@ -1,6 +1,7 @@
 #pragma once
 // SourceCheck: places a task where the sources of its bind mounts are, and decides whether a missing
-// directory may be created (docs/decisions/0078). `passing` has indexes into the candidates.
+// directory may be created (docs/internals/design/releases.md#compose). `passing` has indexes into
+// the candidates.
 
 #include "core/placement/filter.h"
 

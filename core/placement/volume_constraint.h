@@ -1,5 +1,6 @@
 #pragma once
-// VolumeConstraint: the nodes on which a task finds its data (docs/decisions/0026).
+// VolumeConstraint: the nodes on which a task finds its data
+// (docs/internals/design/volumes.md#bindings).
 
 #include <set>
 #include <string>

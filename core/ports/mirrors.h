@@ -1,7 +1,7 @@
 #pragma once
-// Mirrors: copies volumes to other nodes, and keeps the copies of theirs (docs/decisions/0054). It
-// decides nothing. All functions return at once; results reach the listener later, on the loop's
-// thread.
+// Mirrors: copies volumes to other nodes, and keeps the copies of theirs
+// (docs/internals/design/volumes.md#mirrors). It decides nothing. All functions return at once;
+// results reach the listener later, on the loop's thread.
 //
 // A pass brings the mirrors of a group up to date. It sends rounds of changes while tasks write, then a last
 // round while none can, and commits. Until the commit, the mirror is what it was before.

@@ -1,6 +1,6 @@
 #pragma once
 // Runtime: starts, stops and monitors the container of a task. Containers keep running when the
-// daemon stops (docs/principles.md).
+// daemon stops (CONTRIBUTING.md#principles).
 
 #include <cstdint>
 #include <functional>
@@ -46,7 +46,8 @@ struct ContainerFile {
   bool is_archive = false;  // what it contains is mounted (core/model/config_archive.h)
 };
 
-// The files of a stack that are merged into a volume before a container starts (docs/decisions/0064).
+// The files of a stack that are merged into a volume before a container starts
+// (docs/internals/design/releases.md#project-files).
 struct VolumeContent {
   std::string archive;    // see core/model/config_archive.h; empty if `path` has the files
   std::string path;       // of a file or directory in a mounted image

@@ -10,7 +10,7 @@ namespace {
 
 // A healing member votes only after this many election timeouts without a leader. Must be far above
 // the time that intact members need for an election, including split votes, because a corrupt disk
-// is trusted last (docs/decisions/0006).
+// is trusted last (docs/internals/design/consensus.md#lost-acknowledgements).
 constexpr int64_t kHealingVoteDelayElections = 30;
 
 }  // namespace

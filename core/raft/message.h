@@ -82,7 +82,7 @@ struct PreVoteReply {
 };
 
 // AppendEntries without entries (Raft §5.2). It also checks that acknowledged entries still exist
-// (docs/decisions/0006).
+// (docs/internals/design/consensus.md#lost-acknowledgements).
 struct Heartbeat {
   Index commit = 0;      // at most the last entry that the receiver is known to hold
   uint64_t context = 0;  // the newest round of reads that waits for a quorum (thesis §6.4)

@@ -1,5 +1,5 @@
 // Quiescence, as in CockroachDB: an idle group stops its heartbeats while its owners run a cheaper
-// failure detector (docs/decisions/0023).
+// failure detector (docs/internals/design/consensus.md#quiescence).
 //
 // Followers agree in their heartbeat replies, and the leader announces quiescence in a heartbeat
 // that needs no reply. A member that unquiesces notifies the others: the leader with an ordinary

@@ -1,7 +1,8 @@
 #pragma once
 // Rebalancer: moves stateless tasks back to a node that has returned, spreads a service again on
-// request (docs/decisions/0027), and has its RoomMaker move tasks for one that finds no room. It only begins a move, by adding a task on the new node to the
-// slot. The control loop stops the old task when the new one serves.
+// request (docs/internals/design/tasks.md#lost-nodes), and has its RoomMaker move tasks for one
+// that finds no room. It only begins a move, by adding a task on the new node to the slot. The
+// control loop stops the old task when the new one serves.
 //
 // Each leader has its own. What is left to do is in the tables: Task::home_node and
 // Service::is_rebalancing.

@@ -1,6 +1,7 @@
 #pragma once
 // RoomMaker: carries out the plan for a task that finds no room, one move at a time
-// (docs/decisions/0103). It takes a slot back to its old node if the task fails on the new one.
+// (docs/internals/design/tasks.md#placement). It takes a slot back to its old node if the task
+// fails on the new one.
 //
 // Each leader has its own, and the plan is only in its memory. A new leader watches the moves that
 // have begun, and plans again.

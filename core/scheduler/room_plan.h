@@ -1,6 +1,7 @@
 #pragma once
-// RoomPlan: the moves after which a task fits that fits nowhere now (docs/decisions/0103). The search
-// is greedy and has a bound, so it may miss a plan that exists. It never returns one that fails.
+// RoomPlan: the moves after which a task fits that fits nowhere now
+// (docs/internals/design/tasks.md#placement). The search is greedy and has a bound, so it may miss
+// a plan that exists. It never returns one that fails.
 
 #include <optional>
 #include <vector>

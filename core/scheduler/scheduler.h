@@ -3,9 +3,9 @@
 // own. It remembers only recent failures, and the explanations for waiting tasks.
 //
 // Among the nodes that pass all filters, it chooses the one with the fewest tasks of the service, as
-// Docker Swarm does, and then the one whose memory would be least full (docs/decisions/0103). A node on
-// which the service failed five times in five minutes comes last. Preferences take priority and spread
-// tasks over label values.
+// Docker Swarm does, and then the one whose memory would be least full
+// (docs/internals/design/tasks.md#placement). A node on which the service failed five times in five
+// minutes comes last. Preferences take priority and spread tasks over label values.
 //
 // It tries tasks without a node again when one may fit: after a change of a node, or of the
 // resources that its tasks use.

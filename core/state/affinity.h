@@ -1,7 +1,8 @@
 #pragma once
 // An affinity group is a set of services that run on one node, because they have the same
-// kAffinityLabel (docs/decisions/0078) or share a network (docs/decisions/0092). For a service that is
-// in no group, all results are empty.
+// kAffinityLabel (docs/internals/design/releases.md#compose) or share a network
+// (docs/internals/design/networks.md#guests). For a service that is in no group, all results are
+// empty.
 
 #include "core/state/draft.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// Which volumes a backup must have as of one instant (docs/decisions/0083).
+// Which volumes a backup must have as of one instant (docs/internals/design/volumes.md#backups).
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Device bindings: a path such as /dev/i2c-1 exists on many nodes, but means other wires on each.
-// So a slot that names one stays on its first node (docs/decisions/0045).
+// So a slot that names one stays on its first node (docs/internals/design/tasks.md#devices).
 
 #include <cstdint>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Liveness: the state of each node according to the leader, based on gossip and sessions. It is an
-// input of the control loop and never part of the log (docs/principles.md).
+// input of the control loop and never part of the log (CONTRIBUTING.md#principles).
 
 #include <algorithm>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 // The kinds of objects in the replicated tables, in one list. Rows, events, actions, removals and
-// the snapshot are made from it. docs/checklists/object.md says how to add a kind.
+// the snapshot are made from it. CONTRIBUTING.md#a-kind-of-object says how to add a kind.
 
 #include <map>
 #include <memory>

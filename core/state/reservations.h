@@ -1,6 +1,6 @@
 #pragma once
 // The resources that a node offers, and how much of them is reserved. The reservations on a node
-// never exceed what it offers (docs/principles.md).
+// never exceed what it offers (CONTRIBUTING.md#principles).
 
 #include "core/model/node.h"
 #include "core/model/task.h"

@@ -1,5 +1,6 @@
 #pragma once
-// Volume bindings: which tasks use which copies of named volumes (docs/decisions/0026).
+// Volume bindings: which tasks use which copies of named volumes
+// (docs/internals/design/volumes.md#bindings).
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
 // The updater: it gives a site the newest bundle of a channel, a stick or a file
-// (docs/decisions/0106). All its decisions are this one function. Its host, on a board or in the
-// simulator, runs this loop:
+// (docs/internals/design/bundles.md#the-updater). All its decisions are this one function. Its
+// host, on a board or in the simulator, runs this loop:
 //
 //     for (;;) {
 //       const Facts facts = look();

@@ -1,5 +1,5 @@
 #pragma once
-// Binds the copies that a task mounts (docs/decisions/0026).
+// Binds the copies that a task mounts (docs/internals/design/volumes.md#bindings).
 
 #include "core/state/volume_bindings.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// The one comparison of two copies of a volume (docs/decisions/0109).
+// The one comparison of two copies of a volume (docs/internals/design/volumes.md#copies).
 
 #include "core/model/lineage.h"
 

@@ -1,7 +1,8 @@
 #pragma once
-// What becomes of the copies of an owner whose mirrors were promoted (docs/decisions/0081). When it
-// returns, it compares them with what these mirrors had. If all of a group are equal, they become
-// mirrors, as after a move. Otherwise, all are set aside.
+// What becomes of the copies of an owner whose mirrors were promoted
+// (docs/internals/design/volumes.md#damage). When it returns, it compares them with what these
+// mirrors had. If all of a group are equal, they become mirrors, as after a move. Otherwise, all
+// are set aside.
 
 #include "core/volumes/owner_check.h"
 #include "core/wire/session.h"

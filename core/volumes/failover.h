@@ -1,6 +1,6 @@
 #pragma once
 // The leader's part in a failover: it arms, disarms and promotes. All three change the same row, so
-// a disarmed volume is never promoted (docs/decisions/0067).
+// a disarmed volume is never promoted (docs/internals/design/volumes.md#failover).
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 // The volumes that are mounted together are mirrored together, to one node and as of one instant
-// (docs/decisions/0077).
+// (docs/internals/design/volumes.md#mirrors).
 
 #include "core/volumes/owner_check.h"
 

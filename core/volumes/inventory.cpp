@@ -27,7 +27,8 @@ Ref<VolumeCopy> copy_of_removed_node(const state::Draft& draft, const VolumeSumm
   return nullptr;
 }
 
-// A label on a worker's own volume orders nothing (docs/decisions/0005).
+// A label on a worker's own volume orders nothing
+// (docs/internals/design/security.md#authorization).
 void record_mirror_settings(const Node& node, const VolumeSummary& volume, VolumeCopy& copy) {
   if (copy.created_at != volume.created_at) {  // a new volume must not overwrite the old mirrors
     copy.mirrors.clear();

@@ -1,5 +1,5 @@
 #pragma once
-// Moves of volumes (docs/decisions/0054).
+// Moves of volumes (docs/internals/design/volumes.md#mirrors).
 
 #include <map>
 #include <string>

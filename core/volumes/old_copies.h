@@ -1,6 +1,6 @@
 #pragma once
 // Old copies: what the leader knows of the volumes that were set aside, and which of them it deletes
-// without a command (docs/decisions/0082).
+// without a command (docs/internals/design/volumes.md#copies).
 
 #include "core/state/draft.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 // Decides whether a volume needs the data of a backup, and which node gets that
-// (docs/decisions/0056-backup-and-restore.md).
+// (docs/internals/design/volumes.md#restores).
 
 #include <map>
 #include <string>

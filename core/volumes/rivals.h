@@ -1,5 +1,6 @@
 #pragma once
-// Decides between the copies of a volume that meet after a restore (docs/decisions/0109):
+// Decides between the copies of a volume that meet after a restore
+// (docs/internals/design/volumes.md#copies):
 //   1. A copy that a user has chosen, or that a task has opened since the restore, stays in use.
 //   2. Otherwise, a descendant wins, if its tasks may run on its node.
 //   3. Otherwise, the copy that the tables bind stays if it is newer, or if a task has it open.

@@ -1,6 +1,7 @@
 #pragma once
 // VolumeSupervisor: the part of the control loop that advances moves, and chooses the nodes of
-// mirrors (docs/decisions/0054). It checks only volumes that move or are mirrored.
+// mirrors (docs/internals/design/volumes.md#mirrors). It checks only volumes that move or are
+// mirrored.
 
 #include <map>
 #include <set>

@@ -1,5 +1,6 @@
 #pragma once
-// Records the copies that a board has when it first reports after a restore (docs/decisions/0109).
+// Records the copies that a board has when it first reports after a restore
+// (docs/internals/design/volumes.md#copies).
 
 #include "core/base/prng.h"
 #include "core/state/draft.h"

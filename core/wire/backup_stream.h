@@ -1,5 +1,5 @@
 #pragma once
-// What the processes of a scheduled backup tell each other (docs/formats/backup.md).
+// What the processes of a scheduled backup tell each other (docs/internals/formats/backup.md).
 
 #include <string>
 #include <string_view>

@@ -1,6 +1,6 @@
 #pragma once
-// What nodes tell each other about their wall clocks (docs/decisions/0070). The node's step function
-// never sees this.
+// What nodes tell each other about their wall clocks (docs/internals/design/operation.md#time). The
+// node's step function never sees this.
 
 #include <array>
 #include <cstdint>

@@ -1,5 +1,5 @@
 #pragma once
-// Messages with which nodes find and copy images (docs/decisions/0017-image-distribution.md).
+// Messages with which nodes find and copy images (docs/internals/design/images.md#distribution).
 // Like logs, they bypass the node's step function. `request` is a number that the requester chooses
 // and the reply repeats.
 
@@ -86,7 +86,7 @@ struct ImageOffers {
   bool operator==(const ImageOffers&) const = default;
 };
 
-// What a BlobRequest asks for (docs/decisions/0040-transfer-of-layers.md). Beyond the end of a
+// What a BlobRequest asks for (docs/internals/design/images.md#distribution). Beyond the end of a
 // blob, each part is empty.
 enum class BlobPart : uint8_t {
   kChunk = 0,      // kBlobChunkBytes of a manifest or of a configuration; fewer at the end

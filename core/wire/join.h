@@ -64,7 +64,8 @@ struct Membership {
   SocketAddress listen;
   std::string data_path;
   // The Raft ID whose log and vote this node has lost; 0: none. It never uses this ID again, and
-  // is a worker until the leader has given it a new one (docs/decisions/0006).
+  // is a worker until the leader has given it a new one
+  // (docs/internals/design/consensus.md#lost-acknowledgements).
   uint64_t lost_raft_id = 0;
   // Only on the node's own disk: its first address in this cluster, to which it returns after a
   // fallback. Empty: the address has never changed.
@@ -72,7 +73,8 @@ struct Membership {
   std::string floating_address = {};  // as last sent by the leader
   WallTime restored_at = {};          // see Cluster::restored_at
   uint32_t feature_level = 0;         // the cluster's, as last sent by the leader; 0: unknown
-  // Only on the node's own disk: another board with this identity was first (docs/decisions/0088).
+  // Only on the node's own disk: another board with this identity was first
+  // (docs/internals/design/consensus.md#clones).
   bool is_fenced = false;
 
   static constexpr auto kFields = field_list(

@@ -1,6 +1,6 @@
 #pragma once
 // Messages with which a follower relays between the leader and a worker that cannot reach it
-// (docs/decisions/0028). Each payload is an encoded driver::Envelope.
+// (docs/internals/design/networks.md#connections). Each payload is an encoded driver::Envelope.
 
 #include <string>
 

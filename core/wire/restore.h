@@ -1,6 +1,6 @@
 #pragma once
 // Messages between a cluster that was restored from a backup and the boards that have survived
-// (docs/decisions/0056-backup-and-restore.md).
+// (docs/internals/design/volumes.md#restores).
 
 #include <cstddef>
 #include <vector>

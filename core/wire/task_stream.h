@@ -54,8 +54,9 @@ struct NodeAccess {
   static constexpr auto kFields = field_list();
 };
 
-// What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
-// ID of a mirror, which only a PassStream may name, a pass to that mirror.
+// What a stream reaches. With an UpgradeOrder, it carries a bundle
+// (docs/internals/formats/upgrade.md); with the ID of a mirror, which only a PassStream may name, a
+// pass to that mirror.
 using StreamTarget = std::variant<TaskAccess, VolumeAccess, NodeAccess, UpgradeOrder, LogRequest,
                                   VolumeMirrorId, BackupDestination>;
 
@@ -101,8 +102,8 @@ struct StreamOutput {
                                              field(2, "Segment", &StreamOutput::segment));
 };
 
-// A message of a stream that carries a pass to a mirror (docs/formats/volume-pass.md). Any node may
-// open one. Being another kind of message, it can never reach a task.
+// A message of a stream that carries a pass to a mirror (docs/internals/formats/volume-pass.md).
+// Any node may open one. Being another kind of message, it can never reach a task.
 struct PassStream {
   std::variant<StreamInput, StreamOutput> message;
 

@@ -3,7 +3,7 @@ addresses, names or keys. The command says what it will do, and asks first.
 It removes what it has made, also after Ctrl-C.
 
 Each board needs Raspberry Pi OS or Debian, and a user who can log in with your
-key and use sudo. See docs/guide/acceptance.md."""
+key and use sudo. See docs/guide/start/install.md#test-your-boards."""
 import argparse
 import contextlib
 import functools

@@ -85,7 +85,7 @@ def card_writes(values):
     mb_per_day = written_bytes / 1e6 / idle_s(values) * 86_400
     text = f"all programs wrote {written_bytes / 1000:.0f} kB in {idle_s(values):.0f} s, or {mb_per_day:.0f} MB a day"
     if mb_per_day > MAX_CARD_MB_PER_DAY:
-        raise Failed(f"{text}; see docs/guide/wear.md")
+        raise Failed(f"{text}; see docs/guide/data/cards.md")
     return text
 
 

@@ -5,7 +5,7 @@ usage: rules.py [ROOT]
 
 Prints "path:line: what is wrong" for each violation, and exits with 1 if there is one.
 
-Includes (docs/HACKING.md): core includes only the standard library and itself, and inside core
+Includes (docs/internals/architecture.md): core includes only the standard library and itself, and inside core
 base <- text_template <- model <- wire <- {everything else} <- node <- driver. platform includes
 core/{base,model,wire,dns,ports}. services include core and platform. Inside services,
 includes follow the table SERVICES. Nothing else includes services. Unit tests of core, scenarios and
@@ -115,7 +115,7 @@ BANNED = [
     (r"\b(getaddrinfo|uv_getaddrinfo|gethostbyname|getpwnam|getpwuid|getgrnam|getgrgid)(_r)?\s*\(", ("core", "platform", "services"),
      "glibc's name service dies in a static binary (toolchains/third_party/no_nss.c)"),
     (r"<(sstream|fstream|iostream|istream|ostream|iomanip|filesystem|regex|locale)>", ("core", "platform", "services"),
-     "streams cost the product 1 MB (docs/decisions/0003-no-iostreams.md)"),
+     "streams cost the product 1 MB (docs/internals/design/code.md#libraries)"),
 ]
 
 MAX_FILE_LINES = 800

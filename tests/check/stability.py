@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the product with tests/data/fields.txt and tests/data/names.txt, which may only grow (docs/stability.md).
+"""Compares the product with tests/data/fields.txt and tests/data/names.txt, which may only grow (docs/guide/reference/stability.md).
 
 usage: tests/check/stability.py [--add] [PROGRAM]
 

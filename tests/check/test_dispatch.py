@@ -86,7 +86,7 @@ def test_other_commands_name_what_works(host):
     host.install("docker", "")
     for command in ("setup", "build", "image"):
         status, said = host.dev(command)
-        assert status == 1 and "package, demo and test" in said and "docs/BUILDING.md" in said, said
+        assert status == 1 and "package, demo and test" in said and "docs/internals/building.md" in said, said
 
 
 def test_help_needs_no_engine(host):

@@ -1,1 +1,1 @@
-"""The differential test against Docker Compose; see docs/TESTING.md."""
+"""The differential test against Docker Compose; see docs/internals/testing.md."""

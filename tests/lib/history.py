@@ -152,8 +152,8 @@ class HistoryRecorder:
         """Pre: `seen` is the service as last read.
 
         The target is its `PreviousSpec`. That is not always the write before the last, which may never have worked, and it may have the
-        mode of a later write (docs/decisions/0009). If it differs from its write in more than the mode, the history names the write,
-        so that the next read fails the check.
+        mode of a later write (docs/internals/design/releases.md#going-back). If it differs from its write in more than the mode, the
+        history names the write, so that the next read fails the check.
         """
         spec, previous, version = seen["Spec"], seen.get("PreviousSpec"), seen["Version"]["Index"]
         target = previous["Labels"]["w"] if previous else ""

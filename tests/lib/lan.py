@@ -24,7 +24,7 @@ class Lan:
         self._ip("".join(f"route replace local {one} dev lo\n" for one in servers))
 
     def _ip(self, batch, machine=None, check=True):
-        # Only the network: in Debian 13, `ip` looks up the process of `netns PID` in /proc, and the machine has its own.
+        # Only the network: `ip` 6.15 of Debian 13 looks up the process of `netns PID` in /proc, and the machine has its own.
         command = ["nsenter", f"--net=/proc/{(machine or self.machine).pid}/ns/net", "ip", "-batch", "-"]
         subprocess.run(command, input=batch, text=True, check=check, stderr=None if check else subprocess.DEVNULL)
 

@@ -1,4 +1,4 @@
-"""Boards with the two slots of the card image, as plain files, and systems for them (docs/formats/card.md).
+"""Boards with the two slots of the card image, as plain files, and systems for them (docs/internals/formats/card.md).
 
 The daemons are real. This module plays U-Boot, the image's init, its guard and systemd's reboot.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the tests kill the mutants in this directory (docs/MUTATIONS.md).
+"""Checks that the tests kill the mutants in this directory (docs/internals/testing.md#mutants).
 
 usage: run.py [--apply-only] [WORD]...
 
@@ -45,7 +45,7 @@ class Test:
             self.target = "edgeswarm"
             self.runs = [[f"tests/e2e/{file}.py::test_{test}"]]
         else:
-            raise SystemExit(f"mutants: there is no test '{name}'; see docs/MUTATIONS.md")
+            raise SystemExit(f"mutants: there is no test '{name}'; see docs/internals/testing.md#mutants")
 
     def run(self):
         """Returns 'passed', 'failed', or why the test has no result."""

@@ -1,4 +1,4 @@
-"""The card's choice of a slot (docs/formats/card.md), with the real U-Boot, scripts and initramfs, on QEMU's Pi 3 for arm64 and
+"""The card's choice of a slot (docs/internals/formats/card.md), with the real U-Boot, scripts and initramfs, on QEMU's Pi 3 for arm64 and
 its Pi 2 for armhf. The systems are stand-ins, and the test writes what the daemon would."""
 import contextlib
 import gzip

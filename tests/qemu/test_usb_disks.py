@@ -2,7 +2,7 @@
 
 FAT keeps a file's size and first cluster in its directory entry. After a rename, the vfat driver of Linux 6.12 fills in the new entry
 only when it writes the file's inode, so fsync of the directory stores an empty file. In a new directory, that call stores nothing.
-See findings/vfat-rename-leaves-empty-file.sh.
+See tests/upstream/vfat-rename-leaves-empty-file.sh.
 """
 import os
 import subprocess

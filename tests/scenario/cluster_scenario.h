@@ -1,7 +1,7 @@
 #pragma once
-// ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
-// cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
-// messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images,
+// ClusterScenario: the cluster grammar of docs/internals/formats/scenarios.md, one method for each
+// command. cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining
+// and messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images,
 // cluster_site.cpp upgrades and backups, cluster_channel.cpp published bundles, cluster_stacks.cpp releases,
 // cluster_faults.cpp the faults, and cluster_expect.cpp the checks.
 
@@ -132,7 +132,7 @@ class ClusterScenario {
   std::optional<sim::Updaters> updaters_;  // from the first `publish` on
 };
 
-// Runs a file of the cluster grammar (docs/scenarios.md) in a new world.
+// Runs a file of the cluster grammar (docs/internals/formats/scenarios.md) in a new world.
 Verdict run_cluster_file(const std::string& path);
 
 }  // namespace es::scenario

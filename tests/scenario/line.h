@@ -1,7 +1,7 @@
 #pragma once
-// Line: one line of a scenario: a command, words, and key=value options (docs/scenarios.md).
-// Parsing is strict: each command takes out the words and options that it knows, and the rest is an
-// error.
+// Line: one line of a scenario: a command, words, and key=value options
+// (docs/internals/formats/scenarios.md). Parsing is strict: each command takes out the words and
+// options that it knows, and the rest is an error.
 
 #include <cstdint>
 #include <optional>

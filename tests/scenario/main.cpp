@@ -1,5 +1,5 @@
-// scenario raft|cluster FILE...: runs scenario files (docs/scenarios.md) and prints which line
-// failed.
+// scenario raft|cluster FILE...: runs scenario files (docs/internals/formats/scenarios.md) and
+// prints which line failed.
 
 #include <cstdio>
 #include <string>

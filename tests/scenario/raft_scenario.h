@@ -1,7 +1,7 @@
 #pragma once
-// RaftScenario: the raft grammar of docs/scenarios.md, one method for each command. raft_setup.cpp
-// has the commands that begin a scenario, raft_scenario.cpp the actions, and raft_expect.cpp the
-// checks. The grammar also has:
+// RaftScenario: the raft grammar of docs/internals/formats/scenarios.md, one method for each
+// command. raft_setup.cpp has the commands that begin a scenario, raft_scenario.cpp the actions,
+// and raft_expect.cpp the checks. The grammar also has:
 //
 //   expect-reply … count=K    exactly K such messages are pending; count=0: none
 //   disk N lie                the next crash loses what N's disk reports as durable from now on,

@@ -27,7 +27,7 @@ Result<raft::Options> take_options(Line& line) {
   ES_CHECK(take_number(line, "election_ticks", options.election_ticks));
   ES_CHECK(take_number(line, "heartbeat_ticks", options.heartbeat_ticks));
   ES_CHECK(take_number(line, "max_inflight", options.max_inflight));
-  // Bounds that the table in docs/scenarios.md does not list.
+  // Bounds that the table in docs/internals/formats/scenarios.md does not list.
   ES_CHECK(take_number(line, "max_inflight_bytes", options.max_inflight_bytes));
   ES_CHECK(take_number(line, "max_append_bytes", options.max_append_bytes));
   ES_CHECK(take_number(line, "max_log_entries", options.max_log_entries));

@@ -1,6 +1,6 @@
 #pragma once
-// Runs a scenario file, and returns "ok" or the line that failed. Each grammar of docs/scenarios.md
-// is a LineHandler.
+// Runs a scenario file, and returns "ok" or the line that failed. Each grammar of
+// docs/internals/formats/scenarios.md is a LineHandler.
 
 #include <functional>
 #include <string>
@@ -24,7 +24,7 @@ Verdict run_file(const std::string& path, const LineHandler& handler);
 // Runs a scenario from `text`; `name` is the file name in messages.
 Verdict run_text(const std::string& name, std::string_view text, const LineHandler& handler);
 
-// Runs a file of the raft grammar (docs/scenarios.md) in a new world.
+// Runs a file of the raft grammar (docs/internals/formats/scenarios.md) in a new world.
 Verdict run_raft_file(const std::string& path);
 
 }  // namespace es::scenario

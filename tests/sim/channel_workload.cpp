@@ -179,7 +179,7 @@ bool ChannelWorkload::is_bad(const PublishedBundle& bundle) const {
          (bundle.stack && std::ranges::any_of(bundle.stack->services, is_faulty));
 }
 
-// A program is tried only where the old one gets a header; see docs/guide/channels.md.
+// A program is tried only where the old one gets a header; see docs/guide/sites/bundles.md.
 bool ChannelWorkload::is_beyond_repair() {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const Board& board = cluster_.board(i);

@@ -1,8 +1,9 @@
 #pragma once
 // DependencyInvariants: with or without a leader, a board starts no container while it has a task
 // of a required dependency, unless a container of that service has been started somewhere. A service
-// that has started before waits only until a deadline (docs/decisions/0049), and not for the step of a
-// release that is under way.
+// that has started before waits only until a deadline
+// (docs/internals/design/releases.md#dependencies), and not for the step of a release that is under
+// way.
 
 #include <map>
 #include <set>

@@ -75,7 +75,8 @@ void Invariants::check(Board& board, Instant now) {
   if (std::string what = dependencies_.check(board, events, now); !what.empty())
     report_violation(std::move(what));
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
-  // A lost board that returns starts its old tasks until it hears of the restore (decision 0056).
+  // A lost board that returns starts its old tasks until it hears of the restore
+  // (docs/internals/design/volumes.md#restores).
   if (board.is_up() && !is_current(board))
     board.runtime().take_openings();
   else if (std::string what = volumes_.check(board, events); !what.empty())
@@ -408,7 +409,7 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
         std::ranges::count_if(boards, [&](const auto& one) { return one->id() == board->id(); });
     if (count > 1 && (!board->is_up() || board->node()->fence_reason())) continue;
     // The board may need time to find out that none of the managers that it knew is still a manager
-    // (docs/decisions/0005).
+    // (docs/internals/design/security.md#authorization).
     const bool is_discovering =
         board->is_up() && now - without_leader_at_[board.get()] < kMaxLivenessLag;
     if (is_discovering && now - board->changed_at() < kMaxLivenessLag + node::kIsolationTimeout)

@@ -1,7 +1,7 @@
 #pragma once
 // PlacementWorkload: a stack fills unequal boards almost completely. During the faults and after them,
 // its owner updates, grows, adds and removes services, and its programs crash. It checks the promises
-// of docs/guide/placement.md.
+// of docs/guide/run/placement.md.
 
 #include "tests/sim/cluster.h"
 

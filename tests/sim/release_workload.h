@@ -1,7 +1,7 @@
 #pragma once
 // ReleaseWorkload: during the faults of a run, a client that never waits submits good and bad edits of
 // a drawn stack, and rolls it back. Afterwards it waits for each release, and checks the promises of
-// docs/releases.md. Boards lose their power in each phase.
+// docs/guide/run/deploy.md#how-a-release-works. Boards lose their power in each phase.
 
 #include <set>
 #include <utility>

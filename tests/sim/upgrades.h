@@ -1,6 +1,7 @@
 #pragma once
 // ScriptedUpgrades: the part of an upgrade that the daemons and their supervisors do on real boards
-// (docs/formats/upgrade.md). The leader's roll-out is the real one, core/orchestrator/upgrade.h.
+// (docs/internals/formats/upgrade.md). The leader's roll-out is the real one,
+// core/orchestrator/upgrade.h.
 //
 // It also checks two invariants: an upgrade never takes so many managers down that the quorum is
 // lost, and no manager holds data above the feature level of its program.

@@ -1,7 +1,7 @@
 #pragma once
 // Draws a release that fails, in a stack of its own, and checks where the cluster takes it
-// (docs/decisions/0104). The new version may have changed its data or not, and may have migrated a
-// database elsewhere, so that the old one no longer works.
+// (docs/internals/design/releases.md#going-back). The new version may have changed its data or not,
+// and may have migrated a database elsewhere, so that the old one no longer works.
 
 #include <string>
 

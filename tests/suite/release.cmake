@@ -1,5 +1,5 @@
 # The release tier: all that needs another build or an emulator, and the long series. Each part is planned for at most 100 minutes
-# on two processors with empty caches (docs/TESTING.md).
+# on two processors with empty caches (docs/internals/testing.md).
 
 foreach(preset x86_64 aarch64 armv7)
   es_build(${preset} ${preset} edgeswarm crun)

@@ -26,7 +26,7 @@ def test_missing_and_old_libraries_are_named_with_the_needed_version(tmp_path):
 
 def test_the_document_has_the_same_versions(tmp_path):
     needed = re.findall(r"(\S+) ([\d.]+) or later", refusal(tmp_path, "-DCMAKE_DISABLE_FIND_PACKAGE_doctest=ON"))
-    assert needed == re.findall(r"^\| `(\S+)` \| ([\d.]+) \|", (ROOT / "docs/BUILDING.md").read_text(), re.M)
+    assert needed == re.findall(r"^\| `(\S+)` \| ([\d.]+) \|", (ROOT / "docs/internals/building.md").read_text(), re.M)
 
 
 def test_unknown_processor_has_no_pinned_libraries(tmp_path):

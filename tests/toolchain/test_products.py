@@ -61,7 +61,7 @@ def test_runs(preset):
 
 
 def test_states_its_feature_level(preset):
-    """`bundle apply` of a later version reads it from the file (docs/formats/upgrade.md)."""
+    """`bundle apply` of a later version reads it from the file (docs/internals/formats/upgrade.md)."""
     levels = re.findall(rb"edgeswarm feature level: (\d*)", built(preset, "edgeswarm").read_bytes())
     assert levels == re.findall(rb"kFeatureLevel = (\d+)", pathlib.Path(ROOT, "core/model/feature_level.h").read_bytes())
 

@@ -1,5 +1,5 @@
 # cmake -DSOURCE=DIRECTORY -DOUT=FILE -P commit.cmake: writes the version, the commit and the release key of the sources to a C++ file.
-# The file is not touched if it contains them already. docs/RELEASING.md explains the versions and $ES_RELEASE_URL.
+# The file is not touched if it contains them already. docs/internals/releasing.md explains the versions and $ES_RELEASE_URL.
 
 function(run_git out)
   execute_process(COMMAND ${CMAKE_COMMAND} -E env GIT_OPTIONAL_LOCKS=0 git -C ${SOURCE} ${ARGN} OUTPUT_VARIABLE output ERROR_QUIET)

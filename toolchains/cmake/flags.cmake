@@ -58,7 +58,8 @@ elseif(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
 endif()
 
 # es_omit_unwind_tables(): makes the targets that follow in and below this directory smaller in the 64-bit products. Only the API
-# catches exceptions, those of nlohmann/json. The API is linked first, so its copies of shared templates stay (decision 0043).
+# catches exceptions, those of nlohmann/json. The API is linked first, so its copies of shared templates stay
+# (docs/internals/design/code.md#speed-and-size).
 function(es_omit_unwind_tables)
   if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
     add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")
@@ -68,7 +69,7 @@ endfunction()
 find_program(ES_LLD ld.lld-19)
 
 # lld makes our 64-bit programs smaller: it packs the relocations of a PIE, and keeps one copy of identical functions
-# (decision 0043). So two functions may have the same address.
+# (docs/internals/design/code.md#speed-and-size). So two functions may have the same address.
 if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
   if(NOT ES_LLD)
     message(FATAL_ERROR "ld.lld-19 is not installed; run ./dev setup")

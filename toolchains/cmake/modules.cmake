@@ -1,7 +1,7 @@
 # Functions that turn our directories into targets.
 #
 # The compiler spends most of its time on templates that many files have in common. So several files are compiled as one, and
-# no two files of a namespace can define the same name (decision 0024).
+# no two files of a namespace can define the same name (docs/internals/design/code.md#builds-and-tiers).
 
 # es_add_sources(TARGET FILE...): adds the files, and divides all of the target's into units of equal length.
 function(es_add_sources target)

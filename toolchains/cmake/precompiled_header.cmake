@@ -1,5 +1,5 @@
-# The precompiled header of an unoptimised build with clang (decision 0024). The templates that it instantiates are compiled once,
-# into es_precompiled_code, instead of once for each unit.
+# The precompiled header of an unoptimised build with clang (docs/internals/design/code.md#builds-and-tiers). The templates that it
+# instantiates are compiled once, into es_precompiled_code, instead of once for each unit.
 if(NOT ES_PRECOMPILED_HEADER)
   return()
 endif()

@@ -1,4 +1,4 @@
-# The targets tp_* from the system's libraries. docs/BUILDING.md lists the same versions.
+# The targets tp_* from the system's libraries. docs/internals/building.md lists the same versions.
 
 find_package(PkgConfig REQUIRED)
 add_compile_definitions(ES_SYSTEM_LIBRARIES)
@@ -46,7 +46,7 @@ if(NOT ES_ZSTD)
 endif()
 if(unmet)
   message(FATAL_ERROR "edgeswarm needs these, with their development files:\n${unmet}"
-                      "Install them, or add their directory to PKG_CONFIG_PATH; see docs/BUILDING.md.")
+                      "Install them, or add their directory to PKG_CONFIG_PATH; see docs/internals/building.md.")
 endif()
 
 add_library(tp_zstd_compress ALIAS tp_zstd)

@@ -66,7 +66,7 @@ elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set(debian_architecture amd64)
 else()
   message(FATAL_ERROR "there are no pinned libraries for the processor ${CMAKE_SYSTEM_PROCESSOR}, only for x86_64, aarch64 and "
-                      "arm; build with the system's libraries (docs/BUILDING.md)")
+                      "arm; build with the system's libraries (docs/internals/building.md)")
 endif()
 if(ES_PRODUCT)
   include(${ES_THIRD_PARTY_CONFIG}/glibc.cmake)

@@ -1,6 +1,6 @@
 # usage: ./dev differential [OPTION]...
 #
-# Play random projects on Docker Compose and on two boards, and compare them (docs/TESTING.md). This needs root.
+# Play random projects on Docker Compose and on two boards, and compare them (docs/internals/testing.md). This needs root.
 # The program is $EDGESWARM, or a fresh build. The exit status is 1 if there is a difference.
 # Relative paths start at the root of the checkout.
 #   --seed N            the seed of the first project (default: random); the next one has N + 1

@@ -1,6 +1,6 @@
 # usage: ./dev mutants [--apply-only] [WORD]...
 #
-# Check that the tests kill the mutants: the patches in tests/mutants (docs/MUTATIONS.md). Each is built in a copy of the
+# Check that the tests kill the mutants: the patches in tests/mutants (docs/internals/testing.md#mutants). Each is built in a copy of the
 # checkout, which takes about a minute. With WORDs, run only the mutants that have one of them in their name.
 #   --apply-only   only check that the patches apply
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"

@@ -1,7 +1,7 @@
 # usage: ./dev package [--arch arm64|armhf|amd64]
 #
 # Build the product, and pack it as build/packages/edgeswarm_ARCH.deb, with crun, the systemd unit, /etc/edgeswarm.conf,
-# completion and manual pages. Without --arch, do this for all three architectures. See docs/boards.md.
+# completion and manual pages. Without --arch, do this for all three architectures. See docs/guide/sites/boards.md.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
 case $#:${1:-}:${2:-} in

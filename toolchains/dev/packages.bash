@@ -166,7 +166,7 @@ fetch_from_conda() {
     install -D "$EDGESWARM_CACHE/conda-$1/bin/$2" "$3/$2"
 }
 
-# With the MkDocs of Debian 12, the pages refer to scripts that the site lacks.
+# With MkDocs 1.4.2 of Debian 12, the pages refer to scripts that the site lacks.
 fetch_mkdocs() {
   [[ -x $EDGESWARM_CACHE/mkdocs/bin/mkdocs ]] ||
     { command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/mkdocs" -c conda-forge mkdocs=1.6.1; }

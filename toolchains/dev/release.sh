@@ -2,7 +2,7 @@
 #
 # Make the files of a release in build/release. The commit must have the tag vX.Y.Z for the version in VERSION.txt, the
 # working tree must be clean, and the mirror must have each pinned source. Nothing is published. URL is where the install
-# script and the programs look for releases (docs/RELEASING.md). ARCH is amd64, arm64 or armhf:
+# script and the programs look for releases (docs/internals/releasing.md). ARCH is amd64, arm64 or armhf:
 #
 #   edgeswarm-X.Y.Z-ARCH.tar.gz        edgeswarm and crun
 #   edgeswarm-X.Y.Z-ARCH-debug.tar.gz  the debug symbols; unpack them in the same place
@@ -67,7 +67,7 @@ url=${ES_RELEASE_URL:-}
 [[ $url =~ ^(https?://[A-Za-z0-9._~:/-]*[A-Za-z0-9])?$ ]] ||
   die "ES_RELEASE_URL is invalid; use one such as https://github.com/OWNER/NAME/releases"
 [[ -f toolchains/release/key.pub ]] ||
-  die "there is no toolchains/release/key.pub, so these clients could download nothing; make the release key as docs/RELEASING.md says"
+  die "there is no toolchains/release/key.pub, so these clients could download nothing; make the release key as docs/internals/releasing.md says"
 key=$(awk '{ print $1, $2; exit }' toolchains/release/key.pub)
 [[ -n $url ]] || warn "ES_RELEASE_URL is not set, so the users of these files must set EDGESWARM_RELEASE_URL"
 

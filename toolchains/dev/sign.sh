@@ -4,7 +4,7 @@
 # key for toolchains/release/key.pub. With DIRECTORY, such as build/release, only check and sign the files there.
 #
 # It needs git, ssh-keygen and, for a draft, GitHub's gh, but not Debian. It runs no file of the release.
-# docs/RELEASING.md lists the checks.
+# docs/internals/releasing.md lists the checks.
 cd "${ES_ROOT:?run this through ./dev}" || exit
 version=$(<VERSION.txt) default_url=
 source services/client/engine/download.sh
@@ -59,7 +59,7 @@ check_install_script() {
 }
 
 tag=v$version private_key=$(absolute "$1")
-[[ -f toolchains/release/key.pub ]] || die "there is no toolchains/release/key.pub; make the release key as docs/RELEASING.md says"
+[[ -f toolchains/release/key.pub ]] || die "there is no toolchains/release/key.pub; make the release key as docs/internals/releasing.md says"
 key=$(awk '{ print $1, $2; exit }' toolchains/release/key.pub)
 [[ -f $private_key ]] || die "there is no $1; name the private release key"
 [[ -n $(git tag --points-at HEAD --list "$tag") && -z $(git status --porcelain --untracked-files=no) ]] ||

@@ -1,5 +1,5 @@
 # Your own program, built on the laptop: edgeswarm stack deploy --build
-# docs/guide/your-program.md explains it.
+# docs/guide/run/deploy.md explains it.
 services:
   web:
     build: .

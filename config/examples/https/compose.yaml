@@ -1,5 +1,5 @@
 # HTTPS without the internet: Caddy on every board, with certificates from your own root.
-# docs/guide/https.md shows how to make the two secrets.
+# docs/guide/run/https.md shows how to make the two secrets.
 x-edgeswarm: {defaults: swarm}
 services:
   caddy:

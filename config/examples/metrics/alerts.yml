@@ -1,4 +1,4 @@
-# Alerts for the metrics of edgeswarm (docs/guide/metrics.md). Only the leader reports on the cluster as a whole. `max by`
+# Alerts for the metrics of edgeswarm (docs/guide/reference/metrics.md). Only the leader reports on the cluster as a whole. `max by`
 # drops its address from such alerts, so that they do not begin anew with each leader.
 groups:
   - name: cluster

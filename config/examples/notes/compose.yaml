@@ -1,4 +1,4 @@
-# A program with a database and a migration. docs/guide/your-program.md explains it.
+# A program with a database and a migration. docs/guide/run/deploy.md explains it.
 #   echo DB_PASSWORD=$(openssl rand -hex 16) >.env && edgeswarm stack deploy --build
 name: notes
 services:

@@ -1,4 +1,4 @@
-# Copies the files of `edgeswarm backup schedule` off the site (docs/guide/backup.md). It needs the secret rclone.conf with a
+# Copies the files of `edgeswarm backup schedule` off the site (docs/guide/data/backup.md). It needs the secret rclone.conf with a
 # remote named offsite, and BACKUP_NODE and BACKUP_DIR as in the schedule. To run it now:
 #   edgeswarm service run offsite_copy
 x-edgeswarm: {defaults: compose}

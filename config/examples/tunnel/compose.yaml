@@ -1,4 +1,4 @@
-# Holds a way to the sshd of one board open on your own server (docs/guide/fleet.md). It needs BOARD, SERVER (as
+# Holds a way to the sshd of one board open on your own server (docs/guide/sites/fleet.md). It needs BOARD, SERVER (as
 # USER@HOST) and a PORT that no other site has, and two files beside this one: `key`, and `known_hosts` with the server's key.
 services:
   ssh:

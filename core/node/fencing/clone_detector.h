@@ -1,8 +1,8 @@
 #pragma once
 // CloneDetector: decides which of two boards with the same identity is admitted, and which is
-// fenced as a clone (docs/decisions/0007). If a data directory is copied, two boards have the same
-// certificate. Their incarnation distinguishes them: a random number that a daemon draws at each
-// start.
+// fenced as a clone (docs/internals/design/consensus.md#clones). If a data directory is copied, two
+// boards have the same certificate. Their incarnation distinguishes them: a random number that a
+// daemon draws at each start.
 //
 // The tables contain the last accepted incarnation of each node, and the one before. If a board
 // registers with

@@ -1,6 +1,7 @@
 #pragma once
-// LeaseGranter: the part of a mirror's node in a failover (docs/decisions/0067). It grants leases for
-// its mirrors, also without a leader, and promotes none before the last lease has surely ended.
+// LeaseGranter: the part of a mirror's node in a failover
+// (docs/internals/design/volumes.md#failover). It grants leases for its mirrors, also without a
+// leader, and promotes none before the last lease has surely ended.
 
 #include <map>
 #include <set>

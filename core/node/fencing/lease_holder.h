@@ -1,7 +1,7 @@
 #pragma once
-// LeaseHolder: the owner's part in a failover (docs/decisions/0067). Once it has promised so on its
-// disk, the tasks of a volume run only while it has a lease from the node of the mirror. Only a higher
-// epoch from a leader, or the operator, ends that promise.
+// LeaseHolder: the owner's part in a failover (docs/internals/design/volumes.md#failover). Once it
+// has promised so on its disk, the tasks of a volume run only while it has a lease from the node of
+// the mirror. Only a higher epoch from a leader, or the operator, ends that promise.
 
 #include <map>
 #include <optional>

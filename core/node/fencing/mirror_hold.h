@@ -1,7 +1,8 @@
 #pragma once
 // MirrorHold: after a power cut, keeps the mirrors of this node's volumes as they are, until the tasks of
-// these volumes have run for a while (docs/decisions/0109). The cut may have torn the files of a program
-// that does not sync, and the mirror is then the only copy that the program can open.
+// these volumes have run for a while (docs/internals/design/volumes.md#mirrors). The cut may have
+// torn the files of a program that does not sync, and the mirror is then the only copy that the
+// program can open.
 
 #include <map>
 #include <string>

@@ -1,13 +1,15 @@
 #pragma once
 // OwnershipCheck: keeps a board that boots before the managers from serving a volume whose mirror
-// was promoted while it was off (docs/decisions/0061). It opens a mirrored volume when
+// was promoted while it was off (docs/internals/design/volumes.md#mirrors). It opens a mirrored
+// volume when
 //   - a leader has sent its assignments, or
 //   - the nodes of all its mirrors say that these are still mirrors, or
 //   - kOwnershipTimeout has passed, unless a manager or such a node has told it of a promotion.
 // A manager without a quorum cannot confirm anything, because its tables may be old.
 //
 // It also compares the stamps of the volume and its mirrors, because a card may have lost writes
-// (docs/decisions/0077). With a leader, the volume waits at most kStampTimeout for that.
+// (docs/internals/design/volumes.md#damage). With a leader, the volume waits at most kStampTimeout
+// for that.
 
 #include <optional>
 #include <set>

@@ -3,7 +3,7 @@
 // or not at all. Everything that a command writes itself is in one part (see Draft::take_actions).
 // The tasks that result from it may be in later parts; if those fail, the control loop creates the
 // tasks again. So the result of each request depends only on the parts that contain its objects
-// (docs/decisions/0004).
+// (docs/internals/design/consensus.md#batches).
 
 #include <cstdint>
 #include <map>

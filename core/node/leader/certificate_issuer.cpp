@@ -95,8 +95,8 @@ void CertificateIssuer::request_signature(Step& step, const std::string& signing
   sign.signing_request = signing_request;
   sign.subject = subject;
   // If the leader's own clock starts in 1970, it uses the latest time that the cluster has seen
-  // (docs/principles.md). A certificate for a new role is newer than that, so that a node that was
-  // away can tell it from the old certificate (PeerAuthorizer).
+  // (CONTRIBUTING.md#principles). A certificate for a new role is newer than that, so that a node
+  // that was away can tell it from the old certificate (PeerAuthorizer).
   const auto known = replica_.tables().node(subject.node);
   const bool is_new_role = known && known->certificate_role != subject.role;
   const WallTime issued =

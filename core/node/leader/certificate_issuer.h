@@ -23,7 +23,7 @@ namespace es::node {
 constexpr size_t kMaxPendingSignatures = 256;
 
 // The burst and the interval for the signatures of one node, which block the loop for a moment. An
-// honest node stays far below (docs/decisions/0005).
+// honest node stays far below (docs/internals/design/security.md#authorization).
 constexpr int kCertificateBurst = 6;
 constexpr Duration kCertificateInterval = seconds(5);
 

@@ -21,7 +21,7 @@ namespace es::node {
 constexpr size_t kMaxObservedTextBytes = 4'096;
 
 // The rate limit for the new sessions of a node: in each, the leader sends all its tasks. An honest
-// node stays far below it (docs/decisions/0005).
+// node stays far below it (docs/internals/design/security.md#authorization).
 constexpr int kNewSessionBurst = 16;
 constexpr Duration kNewSessionInterval = seconds(1);
 

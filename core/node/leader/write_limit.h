@@ -1,7 +1,7 @@
 #pragma once
 // Each commit wears the cards of all managers. So what a node says about itself may cause only so many:
 // its description, its lists, and new messages about tasks whose state stays the same. What exceeds the
-// limit waits, and the latest of it is written (docs/decisions/0005).
+// limit waits, and the latest of it is written (docs/internals/design/security.md#authorization).
 
 #include "core/base/id.h"
 #include "core/base/rate_limiter.h"

@@ -28,7 +28,7 @@ constexpr Duration kRaftTickInterval = milliseconds(150);
 constexpr int kElectionTicks = 5;
 constexpr int kHeartbeatTicks = 2;
 // The tick while Raft is quiescent. It sets the idle traffic of Raft; gossip and sessions detect
-// failures meanwhile (docs/decisions/0023).
+// failures meanwhile (docs/internals/design/consensus.md#quiescence).
 constexpr Duration kQuiescentTickInterval = seconds(10);
 
 // Limits for the log in memory since the last snapshot, and for one entry (a whole change).

@@ -1,5 +1,6 @@
 #pragma once
-// AddressElection: decides whether this node holds the floating address. See decisions 0047, 0086.
+// AddressElection: decides whether this node holds the floating address. See
+// docs/internals/design/networks.md#floating-address.
 //
 // The nodes use only ARP for it, so they need neither a manager nor a quorum. The holder announces
 // the address every second. When it falls silent, the others probe for the address, and the best of

@@ -1,6 +1,6 @@
 #pragma once
 // HolderRank: what a node says about itself in its probes and announcements for the floating
-// address. See decisions 0047 and 0086.
+// address. See docs/internals/design/networks.md#floating-address.
 
 #include <cstdint>
 #include <optional>

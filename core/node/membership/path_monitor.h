@@ -1,6 +1,6 @@
 #pragma once
 // PathMonitor: decides when this node probes its data paths, when a path has failed, and which
-// nodes its balancers and names avoid. See decision 0033.
+// nodes its balancers and names avoid. See docs/internals/design/networks.md#data-paths.
 //
 // A path is probed after a change that may affect it, while it is in use, and while it fails. Otherwise,
 // nothing is sent. One probe runs at a time; it covers the LAN and some of the other nodes.

@@ -18,7 +18,7 @@ namespace es::node {
 // while it was away. Nodes that it knows as removed or demoted are not accepted. A certificate that
 // is newer than everything that the node knows is accepted after kNewCertificateIsolationTimeout,
 // even from a demoted node, which must have been promoted again. Both must exceed an election, so
-// that a failover does not widen trust (docs/decisions/0005).
+// that a failover does not widen trust (docs/internals/design/security.md#authorization).
 constexpr Duration kIsolationTimeout = seconds(30);
 constexpr Duration kNewCertificateIsolationTimeout = seconds(2);
 

@@ -1,7 +1,7 @@
 #pragma once
 // DirectoryRecords: which slots have used each host directory of this node, and with which image. The
 // directory belongs to the user, so its record lies in the store. Only a restore reads it
-// (docs/decisions/0109).
+// (docs/internals/design/volumes.md#copies).
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 // RestoreProtocol: brings the boards that have survived into a cluster that was restored from a
-// backup (docs/decisions/0056-backup-and-restore.md).
+// backup (docs/internals/design/volumes.md#restores).
 //
 //   manager                                  survivor
 //   ClusterRestored                    ->    follows these managers; a manager deletes its log

@@ -47,7 +47,7 @@ static_assert(kMaxTermsMissed > raft::kMaxTermJump);
 // restored from older copies of their disks, or one of them as a new cluster, so their terms are
 // lower than the one that this node remembers. An old leader that does not know yet that its term
 // has ended steps down within an election timeout of its next request. Until then, it only assigns
-// what was already decided. Must exceed that election timeout by far (docs/decisions/0006).
+// what was already decided. Must exceed that election timeout by far.
 constexpr Duration kOlderTermTimeout = seconds(8);
 
 class LeaderLink {

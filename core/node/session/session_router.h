@@ -1,6 +1,7 @@
 #pragma once
 // SessionRouter: decides whether the messages of a session go directly, or through a follower that
-// relays them (docs/decisions/0028). A session takes the way of the registration that opened it.
+// relays them (docs/internals/design/networks.md#connections). A session takes the way of the
+// registration that opened it.
 //
 // A worker always registers directly. If a follower has named the leader and no session opens, it
 // also registers through that follower. While its session is relayed, it registers directly from

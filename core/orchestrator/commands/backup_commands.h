@@ -1,5 +1,5 @@
 #pragma once
-// The commands that change Cluster::backup (docs/decisions/0069-scheduled-backups.md).
+// The commands that change Cluster::backup (docs/internals/design/volumes.md#backups).
 
 #include <optional>
 #include <string>

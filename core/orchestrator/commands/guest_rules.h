@@ -1,5 +1,6 @@
 #pragma once
-// What the owner of a shared network and its guests may be (docs/decisions/0092).
+// What the owner of a shared network and its guests may be
+// (docs/internals/design/networks.md#guests).
 
 #include <string>
 #include <vector>

@@ -1,5 +1,6 @@
 #pragma once
-// The commands for stacks (docs/decisions/0076). Results and errors are those of execute().
+// The commands for stacks (docs/internals/design/releases.md#deploys). Results and errors are those
+// of execute().
 
 #include "core/orchestrator/commands/command.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 // The last steps of `edgeswarm restore`: new boards take the places of lost ones, the volumes of these
 // get their data from the backup, and the cluster begins to schedule again
-// (docs/decisions/0056-backup-and-restore.md).
+// (docs/internals/design/volumes.md#restores).
 
 #include "core/orchestrator/commands/command.h"
 

@@ -115,8 +115,8 @@ void resume_update(Service& service) {
 }
 
 // A new spec starts an update, and the old one is kept for a rollback. The kept one stays if the
-// current spec has not shown that it works, or if the same spec is sent again (docs/decisions/0009).
-// `outcome`: of the current spec.
+// current spec has not shown that it works, or if the same spec is sent again
+// (docs/internals/design/releases.md#going-back). `outcome`: of the current spec.
 void apply_spec(Service& service, const ServiceSpec& spec, DeployOutcome outcome) {
   const bool keeps_previous =
       may_roll_back(service) ||

@@ -1,5 +1,5 @@
 #pragma once
-// What commands do to volume bindings (docs/decisions/0026).
+// What commands do to volume bindings (docs/internals/design/volumes.md#bindings).
 
 #include <string>
 #include <vector>

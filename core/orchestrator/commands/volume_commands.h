@@ -1,6 +1,6 @@
 #pragma once
-// The commands that move volumes, and set or promote their mirrors (docs/decisions/0054). Errors of
-// all: kInvalid, kNotFound, kPrecondition.
+// The commands that move volumes, and set or promote their mirrors
+// (docs/internals/design/volumes.md#mirrors). Errors of all: kInvalid, kNotFound, kPrecondition.
 
 #include "core/orchestrator/commands/command.h"
 

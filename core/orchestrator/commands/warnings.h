@@ -1,6 +1,6 @@
 #pragma once
 // Warnings: settings of a service that not all nodes can honour. The command succeeds, and its
-// result contains the warnings (docs/decisions/0010).
+// result contains the warnings (docs/internals/design/tasks.md#resources).
 
 #include <string>
 #include <vector>

@@ -1,6 +1,7 @@
 #pragma once
 // DataMonitor: finds out whether a new version has changed a file of its data. One that has failed
-// without a change goes back, like a service without data (docs/decisions/0104).
+// without a change goes back, like a service without data
+// (docs/internals/design/releases.md#going-back).
 //
 // A node checks each container when it ends, and the leader adds the results up in its memory. So a
 // new leader knows nothing, and keeps the failed version. Each other doubt has the same effect.

@@ -1,6 +1,6 @@
 #pragma once
 // Going forward again: the return to a failed release whose old version crashes, too
-// (docs/decisions/0104).
+// (docs/internals/design/releases.md#going-back).
 
 #include "core/orchestrator/releases/trial.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 // The services with which a release can cut its site off from the server of its bundles
-// (docs/decisions/0106). ChannelCheck has the managers' part of this rule.
+// (docs/internals/design/bundles.md#the-updater). ChannelCheck has the managers' part of this rule.
 
 #include "core/state/draft.h"
 

@@ -1,5 +1,6 @@
 #pragma once
-// ReleaseSupervisor: takes each release through its phases (docs/decisions/0076).
+// ReleaseSupervisor: takes each release through its phases
+// (docs/internals/design/releases.md#deploys).
 //
 //     pulling -> updating -> succeeded
 //        |          |            | (while on trial)

@@ -1,7 +1,7 @@
 #pragma once
 // A bundle that was made with --prune removes the stacks of its series that it lacks. Each gets a
 // release without services in the bundle's request, so it goes when the other releases succeed, and
-// returns if they fail their trial (docs/decisions/0097).
+// returns if they fail their trial (docs/internals/design/bundles.md#channels).
 
 #include "core/orchestrator/commands/command.h"
 #include "core/state/draft.h"

@@ -1,8 +1,8 @@
 #pragma once
 // The trial of a release: for kReleaseTrialPeriod after its success, a crash loop of a changed
-// service still fails it (docs/decisions/0080). Its services have no rollout meanwhile, so all other
-// code treats them as deployed. After a failure, the old versions have a trial with the same rules
-// (RollbackTrial).
+// service still fails it (docs/internals/design/releases.md#deploys). Its services have no rollout
+// meanwhile, so all other code treats them as deployed. After a failure, the old versions have a
+// trial with the same rules (RollbackTrial).
 
 #include <optional>
 

@@ -1,6 +1,7 @@
 #pragma once
-// The two sources for what a task has read from disks and written to them (docs/decisions/0084).
-// In both functions, `disk` is the kernel's name of a whole disk, such as "mmcblk0"; empty: all.
+// The two sources for what a task has read from disks and written to them
+// (docs/internals/design/volumes.md#wear). In both functions, `disk` is the kernel's name of a
+// whole disk, such as "mmcblk0"; empty: all.
 
 #include <cstdint>
 #include <string>

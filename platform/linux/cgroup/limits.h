@@ -1,8 +1,8 @@
 #pragma once
-// Converts reservations and limits to cgroup settings (docs/principles.md). Reservations become
-// relative weights that add up to the whole machine. The scheduler never reserves more than the
-// machine has, so under load a task gets at least what it reserved. Tasks without a reservation
-// share one weight (docs/decisions/0035).
+// Converts reservations and limits to cgroup settings (CONTRIBUTING.md#principles). Reservations
+// become relative weights that add up to the whole machine. The scheduler never reserves more than
+// the machine has, so under load a task gets at least what it reserved. Tasks without a reservation
+// share one weight (docs/internals/design/tasks.md#resources).
 
 #include <cstdint>
 

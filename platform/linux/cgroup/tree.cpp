@@ -240,6 +240,7 @@ Usage Tree::usage(const std::string& name) const {
 }
 
 // In v1, and without the memory controller, the kernel charges buffered writes to the root cgroup.
+// Linux 6.12 does so even for those that the task's own fsync writes out.
 BlockIo Tree::block_io(const std::string& name, const std::string& disk) const {
   if (unified() && host_.has("memory")) {
     if (const auto text = os::read_small_file(control_file("io", name, "io.stat")); text.ok())

@@ -15,7 +15,8 @@ struct mbedtls_x509_crt;
 
 namespace es::crypto {
 
-// The dates say when to renew a certificate, but never make it invalid (docs/principles.md).
+// The dates say when to renew a certificate, but never make it invalid
+// (CONTRIBUTING.md#principles).
 struct Validity {
   WallTime not_before;
   WallTime not_after;

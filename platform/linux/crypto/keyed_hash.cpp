@@ -8,8 +8,8 @@
 #define OPENSSL_SUPPRESS_DEPRECATED  // for sha256.cpp, which may follow in the same unit
 #include <openssl/evp.h>
 #else
-// OpenSSL's vector code (decision 0043). libcrypto.a installs no header for these, and its public
-// interface would link most of the library.
+// OpenSSL's vector code (docs/internals/design/code.md#speed-and-size). libcrypto.a installs no
+// header for these, and its public interface would link most of the library.
 extern "C" {
 size_t Poly1305_ctx_size();
 void Poly1305_Init(void* context, const void* key);

@@ -1,6 +1,6 @@
 #pragma once
 // Common code for the users of mbedTLS, and all differences between its versions 3.6 and 4.1
-// (decision 0075). Private to platform/linux.
+// (docs/internals/design/code.md#libraries). Private to platform/linux.
 
 #include <mbedtls/ssl.h>
 #include <mbedtls/x509_crt.h>

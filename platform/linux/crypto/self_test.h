@@ -1,6 +1,7 @@
 #pragma once
 // Known-answer tests of the algorithms that use OpenSSL's assembler code. It selects that code by the
-// processor, so no test on another machine covers it (decision 0043).
+// processor, so no test on another machine covers it
+// (docs/internals/design/code.md#speed-and-size).
 
 #include "core/base/result.h"
 

@@ -42,7 +42,8 @@ static_assert(OPENSSL_VERSION_MAJOR == 3 && OPENSSL_VERSION_MINOR == 5,
               "compare those declarations with this version of OpenSSL, and then change this line");
 #endif
 
-// OpenSSL selects the fastest code for the processor when the program starts (decision 0043).
+// OpenSSL selects the fastest code for the processor when the program starts
+// (docs/internals/design/code.md#speed-and-size).
 struct Sha256::State {
   SHA256_CTX native;
   ~State() { explicit_bzero(&native, sizeof native); }  // it may hold the end of a secret

@@ -1,8 +1,8 @@
 #pragma once
 // Balancer: the nftables rules that balance connections over the running tasks of a service, with
 // DNAT and round robin. A frontend is a VIP or a published port of this node; its backends are
-// tasks. Each frontend has its own chain, so that a change touches only one service. See decision
-// 0013.
+// tasks. Each frontend has its own chain, so that a change touches only one service. See
+// docs/internals/design/networks.md#load-balancing.
 
 #include <cstdint>
 #include <map>

@@ -1,6 +1,6 @@
 #pragma once
 // ConnectionReaper: ends the connections that dns::StaleConnections selects. The end that is
-// left gets a TCP reset when it sends. See decision 0013.
+// left gets a TCP reset when it sends. See docs/internals/design/networks.md#load-balancing.
 
 #include <vector>
 

@@ -31,8 +31,8 @@ constexpr uint32_t kFromTaskMark = 1u << 16;
 constexpr IpRange kLoopbackRange = Subnet{127u << 24, 8};
 constexpr IpRange kIpv6Loopback(0);  // ::/64, which contains ::1
 
-// Before dnsmasq offers an address, it pings it with an IP packet of this size; ping(8) sends 84
-// bytes. After a reply, it would refuse the address even to the board that keeps it.
+// Before dnsmasq 2.90 offers an address, it pings it with an IP packet of this size; ping(8) sends
+// 84 bytes. After a reply, it would refuse the address even to the board that keeps it.
 constexpr uint32_t kDhcpServerPingBytes = 48;
 
 // nft::kAddresses

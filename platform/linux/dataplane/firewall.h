@@ -22,7 +22,8 @@ namespace es::dataplane {
 constexpr const char* kTunnelCounter = "tunnelled";
 
 // A task that sends from a static address. That address is a VIP, and the node that delivers a
-// packet translates its source, so no route between nodes depends on it. See decision 0091.
+// packet translates its source, so no route between nodes depends on it. See
+// docs/internals/design/networks.md#source-addresses.
 struct StaticSource {
   uint32_t address = 0;
   NetworkAddress own;  // of the task, in the same network

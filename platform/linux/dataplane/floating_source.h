@@ -1,7 +1,8 @@
 #pragma once
 // FloatingSource: on the holder of the floating address, what a task of the followed service sends from a
-// published UDP port comes from that address and port (docs/decisions/0107). A peer that learns its server's
-// address from each datagram, as WireGuard does, would otherwise turn to this board's own address.
+// published UDP port comes from that address and port
+// (docs/internals/design/networks.md#floating-address). A peer that learns its server's address
+// from each datagram, as WireGuard does, would otherwise turn to this board's own address.
 
 #include <cstdint>
 #include <set>

@@ -1,7 +1,8 @@
 #pragma once
 // The probe namespace: a network namespace without processes, which is attached to the node like
-// that of a task. Probes of the data path start and end there (decision 0033). Its kernel answers
-// those of other nodes, also while no daemon runs.
+// that of a task. Probes of the data path start and end there
+// (docs/internals/design/networks.md#data-paths). Its kernel answers those of other nodes, also
+// while no daemon runs.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
-// ProbePlan: where one probe of the data paths sends its packets, and how large they are (decision
-// 0033).
+// ProbePlan: where one probe of the data paths sends its packets, and how large they are
+// (docs/internals/design/networks.md#data-paths).
 
 #include <cstdint>
 #include <map>

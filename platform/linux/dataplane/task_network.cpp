@@ -201,7 +201,8 @@ Status TaskNetwork::reconcile() {
     return {};
   }
   Status reconciled = install_all();
-  // Also how soon a port is published after another program has released it (decision 0013).
+  // Also how soon a port is published after another program has released it
+  // (docs/internals/design/networks.md#load-balancing).
   constexpr Duration kRetryInterval = seconds(5);
   if (!reconciled.ok() || !balancer_.refused_ports().empty()) retry_.after(kRetryInterval);
   for (const std::string& port : balancer_.take_newly_refused_ports())

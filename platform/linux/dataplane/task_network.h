@@ -1,6 +1,7 @@
 #pragma once
 // TaskNetwork: gives each task a network namespace with one veth device, which has the task's
-// addresses. The node routes packets to and from this device. See decision 0012.
+// addresses. The node routes packets to and from this device. See
+// docs/internals/design/networks.md#routing.
 //
 // Each address has a host route and a permanent neighbour entry, so there is no ARP.
 

@@ -1,4 +1,5 @@
-// Keeps the network state for a next daemon that is locked, and applies it there (decision 0032).
+// Keeps the network state for a next daemon that is locked, and applies it there
+// (docs/internals/design/tasks.md#shutdown).
 
 #include "platform/linux/dataplane/task_network.h"
 

@@ -26,7 +26,7 @@ struct LinkLocalAddress {
 
 struct UnleasedAddresses {
   std::set<LinkLocalAddress> link_local;
-  std::set<uint32_t> kept;  // docs/decisions/0085
+  std::set<uint32_t> kept;  // docs/internals/design/networks.md#node-addresses
 
   bool operator==(const UnleasedAddresses&) const = default;
 };

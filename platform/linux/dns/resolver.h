@@ -1,7 +1,7 @@
 #pragma once
 // Resolver: finds the addresses of the hosts that edgeswarm itself contacts, such as registries, the
-// receivers of alerts, and NFS servers (docs/decisions/0087). Its only state is in two files, so any
-// thread and any process may use a copy of it.
+// receivers of alerts, and NFS servers (docs/internals/design/networks.md#name-lookups). Its only
+// state is in two files, so any thread and any process may use a copy of it.
 
 #include <string>
 #include <vector>

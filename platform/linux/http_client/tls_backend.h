@@ -1,6 +1,6 @@
 #pragma once
 // TlsBackend: the part of a download that depends on libcurl's TLS library. The build chooses
-// tls_pinned.cpp or tls_system.cpp (decision 0075).
+// tls_pinned.cpp or tls_system.cpp (docs/internals/design/code.md#libraries).
 
 #include <memory>
 #include <optional>

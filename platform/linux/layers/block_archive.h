@@ -1,6 +1,7 @@
 #pragma once
 // BlockArchive: an image archive as a hash tree of blocks, of which a node reads only those that it
-// needs (docs/formats/block-archive.md). Errors of all functions: kInvalid; those of the source.
+// needs (docs/internals/formats/block-archive.md). Errors of all functions: kInvalid; those of the
+// source.
 
 #include <memory>
 #include <string>

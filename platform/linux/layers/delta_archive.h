@@ -1,6 +1,6 @@
 #pragma once
 // Reads a delta archive: an image archive without the layers and chunks that the node has
-// (docs/formats/layer-delta.md). delta_writer.h makes one.
+// (docs/internals/formats/layer-delta.md). delta_writer.h makes one.
 
 #include <functional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // FileList: what a file or directory of a stack contains, without the content itself. Two lists show
-// which files a user has edited (docs/decisions/0064).
+// which files a user has edited (docs/internals/design/releases.md#project-files).
 
 #include <cstdint>
 #include <map>

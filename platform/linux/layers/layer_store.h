@@ -1,5 +1,5 @@
 #pragma once
-// LayerStore: the directory with a node's images (docs/formats/packed-layer.md).
+// LayerStore: the directory with a node's images (docs/internals/formats/packed-layer.md).
 //
 //   recipes/<64 digits>.recipe   what a layer consists of (recipe.h); named by its diff ID
 //   recipes/<8 digits>.replaced  that of a damaged layer, while tasks still use it

@@ -1,7 +1,7 @@
 #pragma once
 // ObjectLayers: the layers that a program of feature level 11 has stored, in the directory of a
-// LayerStore (docs/formats/packed-layer.md). They serve tasks and other nodes as they are, until
-// layer_conversion.h has replaced them.
+// LayerStore (docs/internals/formats/packed-layer.md). They serve tasks and other nodes as they
+// are, until layer_conversion.h has replaced them.
 //
 //   recipes/<64 digits>         the steps of a layer (tar_split.h); that of a file has its path
 //   recipes/<64 digits>.chunks  a cache of the old program

@@ -1,7 +1,7 @@
 #pragma once
-// A pack is the SquashFS file of a layer (docs/formats/packed-layer.md). It has the layer's whole
-// tree, but only the contents that are new on this node. This file reads contents by their extents,
-// so it needs neither a mount nor a finished pack.
+// A pack is the SquashFS file of a layer (docs/internals/formats/packed-layer.md). It has the
+// layer's whole tree, but only the contents that are new on this node. This file reads contents by
+// their extents, so it needs neither a mount nor a finished pack.
 
 #include <algorithm>
 #include <array>
@@ -30,7 +30,7 @@ std::string pack_name(PackId pack);
 Error damaged_pack(PackId pack);  // kCorrupt
 
 // A page fault decompresses a whole block. With 128 KiB, a program that is short of memory was a
-// third slower than from plain files (docs/decisions/0108-packed-layers.md).
+// third slower than from plain files (docs/internals/design/images.md#packs).
 constexpr size_t kPackBlockBytes = kFileChunkBytes;
 constexpr size_t kSuperblockBytes = 96;
 

@@ -1,7 +1,8 @@
 #pragma once
-// A recipe is the file that says what a layer consists of (docs/formats/packed-layer.md): the steps
-// that rebuild its tar archive (tar_split.h), the extents of its files (pack.h), and a summary. It
-// is a list of compressed records with checksums, so a reader holds only a small part of it.
+// A recipe is the file that says what a layer consists of (docs/internals/formats/packed-layer.md):
+// the steps that rebuild its tar archive (tar_split.h), the extents of its files (pack.h), and a
+// summary. It is a list of compressed records with checksums, so a reader holds only a small part
+// of it.
 
 #include <cstdint>
 #include <functional>

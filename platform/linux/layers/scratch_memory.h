@@ -1,6 +1,6 @@
 #pragma once
 // ScratchMemory: holds the tables that grow with the number of a layer's files, so that no image
-// decides how much memory the daemon takes (docs/formats/packed-layer.md).
+// decides how much memory the daemon takes (docs/internals/formats/packed-layer.md).
 //
 // All objects of the process together take kMaxHeapBytes from the heap. Beyond that, they map
 // nameless files, whose pages the kernel can reclaim. Nothing is freed before the object ends.

@@ -29,7 +29,7 @@ constexpr size_t kMaxFrameContentBytes = kMaxSegmentBytes + kFrameTrailerBytes;
 static_assert(ZSTD_COMPRESSBOUND(kMaxFrameContentBytes) <= kMaxFrameBytes);
 
 // As small as gzip's default. The next level needs another strategy, which is not linked
-// (archive.cmake). See docs/decisions/0039-layer-deltas.md.
+// (archive.cmake). See docs/internals/design/images.md#deltas.
 constexpr int kCompressionLevel = 2;
 
 Error damaged_frame() { return invalid("a compressed part of the layer is damaged"); }

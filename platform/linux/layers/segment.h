@@ -1,6 +1,6 @@
 #pragma once
 // Segments, chunk lists and frames: how the tar archive of a layer travels
-// (docs/formats/layer-delta.md).
+// (docs/internals/formats/layer-delta.md).
 //
 // A chunk is a part of a regular file's content. A segment is a part of the tar archive that
 // consists of whole chunks and of the bytes between them. A frame is a compressed segment, from

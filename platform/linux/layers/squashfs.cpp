@@ -398,8 +398,8 @@ void BlockCompressor::FreeContext::operator()(ZSTD_CCtx_s* context) const {
 BlockCompressor::BlockCompressor() : context_(ZSTD_createCCtx()) {
   ES_ASSERT(context_ != nullptr);
   ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_compressionLevel, kPackCompressionLevel);
-  // Linux fails to read a full block whose checksum crosses the border of a page, although the
-  // frame is valid (findings/squashfs-zstd-checksum.sh).
+  // Linux 7.3 fails to read a full block whose checksum crosses the border of a page, although the
+  // frame is valid (tests/upstream/squashfs-zstd-checksum.sh).
   ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 0);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // ChangeTracker: tells which parts of a large file may have changed since a round has read it. A part
 // is as it was if it lies at the same place of the disk, and that place was not written
-// (docs/decisions/0066). For one thread at a time; its functions block.
+// (docs/internals/design/volumes.md#tracking). For one thread at a time; its functions block.
 
 #include <memory>
 #include <optional>

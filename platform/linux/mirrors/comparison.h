@@ -1,6 +1,6 @@
 #pragma once
 // The full comparison: it checks that both the volume and its mirror still have what the index says,
-// a part in each pass (docs/decisions/0066). It only finds differences.
+// a part in each pass (docs/internals/design/volumes.md#tracking). It only finds differences.
 
 #include <functional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // Finds the changes of a volume that no task has made, before they reach its mirror
-// (docs/decisions/0077). All functions block.
+// (docs/internals/design/volumes.md#damage). All functions block.
 
 #include <map>
 #include <string>

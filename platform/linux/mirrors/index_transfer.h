@@ -1,5 +1,5 @@
 #pragma once
-// The entries of an index as records (docs/formats/volume-pass.md).
+// The entries of an index as records (docs/internals/formats/volume-pass.md).
 
 #include <functional>
 

@@ -1,6 +1,7 @@
 #pragma once
-// MirrorGroup: the mirrors that one pass changes, and their one log (docs/decisions/0081). Its
-// functions block, and only one thread may use these mirrors at a time. The first one's directory has:
+// MirrorGroup: the mirrors that one pass changes, and their one log
+// (docs/internals/design/volumes.md#mirrors). Its functions block, and only one thread may use
+// these mirrors at a time. The first one's directory has:
 //
 //   log              the last passes, which may not have reached the files (change_log.h)
 //   pending/         the journal that a pass is writing

@@ -1,5 +1,6 @@
 #pragma once
-// The receiving side of a pass (docs/formats/volume-pass.md). It does not trust the sender.
+// The receiving side of a pass (docs/internals/formats/volume-pass.md). It does not trust the
+// sender.
 
 #include "platform/linux/mirrors/mirror_group.h"
 #include "platform/linux/mirrors/tree_index.h"

@@ -1,5 +1,6 @@
 #pragma once
-// The sending side of a pass (docs/formats/volume-pass.md). It does not trust the receiver.
+// The sending side of a pass (docs/internals/formats/volume-pass.md). It does not trust the
+// receiver.
 
 #include <functional>
 

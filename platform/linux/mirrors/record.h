@@ -1,5 +1,6 @@
 #pragma once
-// Record: one message of a pass, and one entry of a mirror's journal (docs/formats/volume-pass.md).
+// Record: one message of a pass, and one entry of a mirror's journal
+// (docs/internals/formats/volume-pass.md).
 
 #include <cstdint>
 #include <ctime>
@@ -35,7 +36,7 @@ struct Attributes {
 // The type of a further name of a file. All other types are those of stat(2), such as S_IFREG.
 constexpr uint32_t kHardLink = 1;
 
-// What an owner had on its disk when it made a pass (docs/decisions/0077).
+// What an owner had on its disk when it made a pass (docs/internals/design/volumes.md#damage).
 struct Stamp {
   uint64_t number = 0;  // see VolumeSummary::stamp; only the first volume of a group has it
   WallTime settled_before = {};  // a file with an earlier ctime was as in the mirror, and durable
@@ -73,7 +74,7 @@ struct Record {
     kOwnerIndex = 20,   // the sender's index follows, for an export
     kMergeRecord = 21,  // `data` is the next part of the volume's volumes::kMergeRecordFile
     kDigest = 22,       // `data` is the tree_digest() of the volume after this pass
-    // Only in a snapshot (docs/formats/backup.md).
+    // Only in a snapshot (docs/internals/formats/backup.md).
     kSnapshotVolume = 30,  // the next records are about the volume `path`
     kArchive = 31,         // that volume follows as a tar archive, and not as changes
     kArchiveData = 32,     // `data` is the next part of the archive; an empty one is the last

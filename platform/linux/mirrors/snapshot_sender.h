@@ -1,6 +1,7 @@
 #pragma once
 // SnapshotSender: writes a group of volumes as of one instant into a stream, for a backup
-// (docs/formats/backup.md). The stream has the rounds of a pass, so no copy is made. All of it blocks.
+// (docs/internals/formats/backup.md). The stream has the rounds of a pass, so no copy is made. All
+// of it blocks.
 
 #include <deque>
 

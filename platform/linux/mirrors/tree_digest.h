@@ -1,6 +1,7 @@
 #pragma once
 // The digest of a tree proves that a former owner has exactly what its last pass has sent
-// (docs/decisions/0081). It is the key of an index, and a hash of all names, attributes and data.
+// (docs/internals/design/volumes.md#damage). It is the key of an index, and a hash of all names,
+// attributes and data.
 
 #include <string>
 

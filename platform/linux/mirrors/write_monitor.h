@@ -1,6 +1,7 @@
 #pragma once
 // WriteMonitor: learns from the tracepoint block:block_rq_complete which blocks of one partition are
-// written, by whatever means (docs/decisions/0066). A thread of its own empties the kernel's rings.
+// written, by whatever means (docs/internals/design/volumes.md#tracking). A thread of its own
+// empties the kernel's rings.
 
 #include <bitset>
 #include <cstdint>

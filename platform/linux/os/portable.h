@@ -1,6 +1,7 @@
 #pragma once
-// The flags that only Linux has, for the code that is also part of the client (ES_CLIENT, decision
-// 0065). The client does without them on Linux, too, so that its tests cover what runs on a Mac.
+// The flags that only Linux has, for the code that is also part of the client (ES_CLIENT,
+// docs/internals/design/code.md#the-client). The client does without them on Linux, too, so that
+// its tests cover what runs on a Mac.
 
 #include <fcntl.h>
 #include <sys/socket.h>

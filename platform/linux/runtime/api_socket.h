@@ -1,7 +1,8 @@
 #pragma once
-// ApiSocket: the listening socket of a task that binds the API (docs/decisions/0038). A bind mount
-// refers to one socket for ever, so the task's shim holds it open, and the next daemon takes it
-// from there. Meanwhile, clients wait in its backlog.
+// ApiSocket: the listening socket of a task that binds the API
+// (docs/internals/design/operation.md#dockers-socket). A bind mount refers to one socket for ever,
+// so the task's shim holds it open, and the next daemon takes it from there. Meanwhile, clients
+// wait in its backlog.
 
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/handle.h"

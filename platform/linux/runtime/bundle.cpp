@@ -119,8 +119,9 @@ OciRuntime oci_runtime_of(const BundleContext& context, const TaskDirectory& dir
                       directory.runtime_state_path());
 }
 
-// `crun exec` ignores oomScoreAdj (findings/crun-exec-oom-score.sh). With the daemon's score, a
-// command that exceeds the memory limit would have the kernel kill the task's main process instead.
+// `crun exec` 1.8 and 1.21 ignore oomScoreAdj (tests/upstream/crun-exec-oom-score.sh). With the
+// daemon's score, a command that exceeds the memory limit would have the kernel kill the task's
+// main process instead.
 std::string oom_score_option(const TaskDirectory& directory) {
   const std::string pid = std::to_string(read_container_pid(directory.path()));
   const auto score = leading_number<int64_t>(host_file("/proc/" + pid + "/oom_score_adj"));

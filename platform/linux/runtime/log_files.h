@@ -1,6 +1,6 @@
 #pragma once
-// The files in the directory of a task's log (docs/formats/shim.md), and the changes that the
-// daemon makes to them while no shim runs.
+// The files in the directory of a task's log (docs/internals/formats/shim.md), and the changes that
+// the daemon makes to them while no shim runs.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // One frame of a task's log: "<seconds, 10 digits>.<nanoseconds, 9> <o|e><F|P> <bytes>\n"
-// (docs/formats/shim.md).
+// (docs/internals/formats/shim.md).
 
 #include <cstddef>
 #include <optional>

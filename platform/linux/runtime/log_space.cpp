@@ -13,7 +13,8 @@ namespace es::runtime {
 
 namespace {
 
-// The logs of this many tasks take at most half of the file system (docs/formats/shim.md).
+// The logs of this many tasks take at most half of the file system
+// (docs/internals/formats/shim.md).
 constexpr uint64_t kLogBudgetTasks = 64;
 constexpr uint64_t kMinSegmentBytes = 16 << 10;  // the shim refuses less
 constexpr int64_t kMaxSegmentBytes = 1 << 30;    // and more

@@ -1,6 +1,7 @@
 #pragma once
 // OwnerFiles: what a guest shares with the owner of its network, apart from the namespace
-// (docs/decisions/0092). They are the very files, so a guest sees how a VPN rewrites resolv.conf.
+// (docs/internals/design/networks.md#guests). They are the very files, so a guest sees how a VPN
+// rewrites resolv.conf.
 
 #include <array>
 #include <string>

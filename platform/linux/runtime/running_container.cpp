@@ -16,7 +16,7 @@ namespace es::runtime {
 namespace {
 
 // Only for a container that was adopted while it started. About half the duration of a start
-// (docs/formats/shim.md).
+// (docs/internals/formats/shim.md).
 constexpr Duration kRecordPollInterval = milliseconds(5);
 // Time for the shim to exit after SIGKILL. After it, the start is reported as failed anyway.
 constexpr Duration kKillTimeout = seconds(5);

@@ -10,8 +10,8 @@
 
 namespace es::runtime {
 
-// Descriptors that a running shim holds for the daemon (docs/formats/shim.md). They must match
-// services/daemon/shim/options.h.
+// Descriptors that a running shim holds for the daemon (docs/internals/formats/shim.md). They must
+// match services/daemon/shim/options.h.
 constexpr int kShimDnsSocket = 7;
 constexpr int kShimApiSocket = 8;
 constexpr int kShimInput = 32;

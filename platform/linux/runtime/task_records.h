@@ -1,7 +1,7 @@
 #pragma once
-// The records in a task's directory, written by the shim and by the daemon. docs/formats/shim.md
-// describes them. They contain lines of the form "key value". Each file is created through a
-// rename, so readers see either the complete file or none.
+// The records in a task's directory, written by the shim and by the daemon.
+// docs/internals/formats/shim.md describes them. They contain lines of the form "key value". Each
+// file is created through a rename, so readers see either the complete file or none.
 
 #include <map>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// PageStore: the pages of the database, sealed and log-structured (docs/formats/store.md). The
-// first page has the number 1.
+// PageStore: the pages of the database, sealed and log-structured
+// (docs/internals/formats/store.md). The first page has the number 1.
 //
 // Writes collect in memory. commit() appends their deltas to the log as one record. The dirty pages
 // stay in memory until a checkpoint writes them to their page slots in edge.pages, and begins a new

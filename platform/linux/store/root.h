@@ -15,7 +15,7 @@
 
 namespace es::store {
 
-constexpr uint64_t kFormatVersion = 2;  // docs/formats/store.md
+constexpr uint64_t kFormatVersion = 2;  // docs/internals/formats/store.md
 
 // The authentication tag at the end of a sealed row or chunk. These refer to each other by this
 // tag, and so form chains.
@@ -78,7 +78,7 @@ struct Root {
       field(13, "LostTerm", &Root::lost_term), field(14, "LastTerm", &Root::last_term));
 };
 
-// Returns the value of the column `mark` beside the root (docs/formats/store.md).
+// Returns the value of the column `mark` beside the root (docs/internals/formats/store.md).
 std::string mark(uint64_t transaction);
 
 std::string seal_root(const crypto::Aead& aead, Root root);

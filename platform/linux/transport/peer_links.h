@@ -6,7 +6,8 @@
 // reordered; Raft and the sessions tolerate this.
 //
 // Control connections always use small segments, and bulk connections after one has stalled. If
-// even those do not pass, the node's control connections are closed (decision 0028).
+// even those do not pass, the node's control connections are closed
+// (docs/internals/design/networks.md#connections).
 
 #include <functional>
 #include <map>

@@ -1,6 +1,6 @@
 #pragma once
 // Small TCP segments, for paths that drop large packets without an ICMP error (black holes, RFC
-// 2923 §2.1). See decision 0028.
+// 2923 §2.1). See docs/internals/design/networks.md#connections.
 
 #include "platform/linux/loop/handle.h"
 

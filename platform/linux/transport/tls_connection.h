@@ -55,7 +55,7 @@ class TlsConnection {
     // TlsTransport::Limits::handshake_grace_period.
     Duration handshake_timeout = seconds(5);
     // An unauthenticated peer may send one request, within this time after its Hello. A joiner
-    // sends it at once. See decision 0005.
+    // sends it at once. See docs/internals/design/security.md#authorization.
     Duration request_timeout = seconds(3);
     // From that request to the reply. Must exceed the time for which a joiner waits (20 s).
     Duration reply_timeout = seconds(30);

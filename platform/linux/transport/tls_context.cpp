@@ -14,7 +14,8 @@ namespace {
 // Nodes use only P-256. The library knows more, for registries.
 constexpr uint16_t kGroups[] = {MBEDTLS_SSL_IANA_TLS_GROUP_SECP256R1, 0};
 constexpr uint16_t kSignatures[] = {MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256, 0};
-// ChaCha20 has vector code, and beats the AES-GCM of mbedTLS even with AES-NI (decision 0043).
+// ChaCha20 has vector code, and beats the AES-GCM of mbedTLS even with AES-NI
+// (docs/internals/design/code.md#speed-and-size).
 constexpr int kCipherSuites[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256, 0};
 
 }  // namespace

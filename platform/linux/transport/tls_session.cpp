@@ -92,7 +92,8 @@ int TlsSession::State::verify(void* self, mbedtls_x509_crt* certificate, int dep
 }
 
 Status TlsSession::State::check(const mbedtls_x509_crt& certificate, int depth, uint32_t& flags) {
-  // Ignore dates: a board without a battery for its clock starts in 1970 (docs/principles.md).
+  // Ignore dates: a board without a battery for its clock starts in 1970
+  // (CONTRIBUTING.md#principles).
   flags &= ~uint32_t{MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE};
   if (expected.ca_digest && crypto::sha256(crypto::view(certificate.raw)) == *expected.ca_digest)
     flags &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};

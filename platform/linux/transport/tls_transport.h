@@ -45,9 +45,10 @@ class TlsTransport {
   struct Limits {
     // Bounds memory and descriptors. A leader needs up to two for each node, one per channel.
     size_t max_connections = 512;
-    // Limits for unauthenticated peers (decision 0005): in total, so that they cannot lock members
-    // out, and per origin (an IPv4 address or an IPv6 network), so that one origin cannot lock the
-    // others out. At either limit, the newest peer replaces another one.
+    // Limits for unauthenticated peers (docs/internals/design/security.md#authorization): in total,
+    // so that they cannot lock members out, and per origin (an IPv4 address or an IPv6 network), so
+    // that one origin cannot lock the others out. At either limit, the newest peer replaces another
+    // one.
     size_t max_unauthenticated = 64;
     size_t max_unauthenticated_per_origin = 16;
     // Bounds the memory and processor time that peers can use before they are verified.

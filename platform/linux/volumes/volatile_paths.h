@@ -1,7 +1,8 @@
 #pragma once
 // The sources of bind mounts that a reboot removes: those on a tmpfs or in /tmp. A missing path does
-// not show whether it was there or on a disk below, so the node keeps a record (docs/decisions/0061).
-// Both functions block. `record` is the path of that file; if it is damaged, it counts as empty.
+// not show whether it was there or on a disk below, so the node keeps a record
+// (docs/internals/design/volumes.md#bindings). Both functions block. `record` is the path of that
+// file; if it is damaged, it counts as empty.
 
 #include <string>
 #include <vector>

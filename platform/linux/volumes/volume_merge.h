@@ -1,6 +1,7 @@
 #pragma once
-// VolumeMerge: a three-way merge of the files of a stack into a volume (docs/decisions/0064). The
-// base is the record of what earlier merges have brought. What a container has changed always stays.
+// VolumeMerge: a three-way merge of the files of a stack into a volume
+// (docs/internals/design/releases.md#project-files). The base is the record of what earlier merges
+// have brought. What a container has changed always stays.
 //
 // The data files of a project (layers::is_data_file) arrive all or none: none, if one of them would
 // change in or below a directory in which a container has changed a file.

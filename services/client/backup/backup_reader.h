@@ -1,5 +1,6 @@
 #pragma once
-// BackupReader: the parts of one file of a backup, and their data (docs/formats/backup.md).
+// BackupReader: the parts of one file of a backup, and their data
+// (docs/internals/formats/backup.md).
 
 #include <deque>
 #include <memory>

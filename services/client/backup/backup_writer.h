@@ -1,5 +1,5 @@
 #pragma once
-// BackupWriter: writes the parts of a backup as a stream (docs/formats/backup.md).
+// BackupWriter: writes the parts of a backup as a stream (docs/internals/formats/backup.md).
 
 #include "services/client/backup/part.h"
 #include "services/client/backup/sealed_stream.h"

@@ -1,6 +1,6 @@
 #pragma once
 // The parts of a backup: the cluster's state, then archives of images, then snapshots of groups of
-// volumes (docs/formats/backup.md).
+// volumes (docs/internals/formats/backup.md).
 
 #include <array>
 #include <map>

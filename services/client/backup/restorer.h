@@ -1,5 +1,5 @@
 #pragma once
-// Restores a backup through the API of a fresh board (docs/decisions/0056-backup-and-restore.md).
+// Restores a backup through the API of a fresh board (docs/internals/design/volumes.md#restores).
 
 #include <string>
 

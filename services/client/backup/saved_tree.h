@@ -1,6 +1,6 @@
 #pragma once
 // SavedTree: a volume as the changes in a backup leave it. It has the files and where their data lies,
-// but not the data, so it needs no disk (docs/decisions/0083).
+// but not the data, so it needs no disk (docs/internals/design/volumes.md#backups).
 
 #include <sys/stat.h>
 

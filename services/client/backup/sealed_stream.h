@@ -1,7 +1,7 @@
 #pragma once
 // A sequence of records, encrypted and authenticated with a key from a passphrase
-// (docs/formats/backup.md). A reader notices a record that is changed, missing or out of order, and
-// an end that comes early or late.
+// (docs/internals/formats/backup.md). A reader notices a record that is changed, missing or out of
+// order, and an end that comes early or late.
 
 #include <cstdint>
 #include <functional>

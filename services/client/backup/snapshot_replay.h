@@ -1,6 +1,6 @@
 #pragma once
 // SnapshotReplay: follows the records of a snapshot, which is the data of a group of volumes
-// (docs/formats/backup.md). It does not trust them: a worker can send anything.
+// (docs/internals/formats/backup.md). It does not trust them: a worker can send anything.
 
 #include "services/client/backup/part.h"
 #include "services/client/backup/saved_tree.h"

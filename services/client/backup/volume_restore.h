@@ -1,5 +1,6 @@
 #pragma once
-// Gives volumes of a running cluster the data of archives (docs/decisions/0082).
+// Gives volumes of a running cluster the data of archives
+// (docs/internals/design/volumes.md#restores).
 
 #include <functional>
 #include <memory>

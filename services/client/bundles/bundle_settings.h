@@ -1,6 +1,6 @@
 #pragma once
 // What a bundle changes beside its parts: the URLs and the window of its channel, and the nodes of
-// the cluster (docs/decisions/0097).
+// the cluster (docs/internals/design/bundles.md#channels).
 
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"

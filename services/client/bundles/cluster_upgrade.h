@@ -1,5 +1,6 @@
 #pragma once
-// Hands a bundle of programs or systems to the cluster, whose leader rolls it out (docs/decisions/0057).
+// Hands a bundle of programs or systems to the cluster, whose leader rolls it out
+// (docs/internals/design/boards.md#upgrades).
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 // Delta bundles: their images lack the layers and chunks that an earlier bundle, the base, has put
-// on a node (docs/formats/bundle.md).
+// on a node (docs/internals/formats/bundle.md).
 
 #include <string>
 #include <vector>

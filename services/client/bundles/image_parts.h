@@ -1,7 +1,7 @@
 #pragma once
 // Gives the images of a bundle to the daemon. Of a bundle on a server, it fetches only the blocks
-// that the cluster lacks (docs/decisions/0098-bundles-by-ranges.md). Errors of all functions: those
-// of BundleFile::read() and of the daemon.
+// that the cluster lacks (docs/internals/design/bundles.md#downloads). Errors of all functions:
+// those of BundleFile::read() and of the daemon.
 
 #include <string>
 #include <vector>

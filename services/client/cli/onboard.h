@@ -1,6 +1,7 @@
 #pragma once
 // Onboard: the work of the commands that act on the board itself. The command line parses their flags,
-// and services/onboard does the work. The program for laptops has no such table (docs/decisions/0065).
+// and services/onboard does the work. The program for laptops has no such table
+// (docs/internals/design/code.md#the-client).
 
 #include <string>
 

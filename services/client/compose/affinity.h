@@ -1,6 +1,6 @@
 #pragma once
 // Compose has one host. These rules keep the tasks on one node that would notice a second one
-// (docs/decisions/0078).
+// (docs/internals/design/releases.md#compose).
 
 #include "services/client/compose/stack.h"
 

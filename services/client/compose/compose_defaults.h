@@ -1,6 +1,6 @@
 #pragma once
 // What the services of a stack have in place of Swarm's defaults, unless its files ask for those
-// (docs/decisions/0078).
+// (docs/internals/design/releases.md#compose).
 
 #include "services/client/compose/stack.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// The top-level key `jobs` of the Compose specification (docs/scheduled-jobs.md).
+// The top-level key `jobs` of the Compose specification (docs/guide/run/jobs.md).
 
 #include "core/base/result.h"
 #include "services/client/compose/project.h"

@@ -1,6 +1,6 @@
 #pragma once
 // The keys of the Compose specification, and what a stack does with each. This table decides which
-// keys a file may have, and docs/compose-keys.md is made from it.
+// keys a file may have, and docs/guide/reference/compose-keys.md is made from it.
 
 #include <cstdint>
 #include <span>

@@ -29,7 +29,7 @@ struct Project {
   // `directory`, if it exists. Errors: kInvalid, kNotFound, kIo.
   Status add_variables(std::vector<std::string> paths);
   // Returns true if the files ask for the defaults of Swarm, and false for those of Compose. This is
-  // the only test for that (docs/decisions/0078).
+  // the only test for that (docs/internals/design/releases.md#compose).
   bool follows_swarm() const;
 
   // Returns `path` as an absolute path without "~", "." and "..".

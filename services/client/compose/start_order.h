@@ -1,5 +1,5 @@
 #pragma once
-// What `depends_on` means for a stack as a whole (docs/decisions/0049).
+// What `depends_on` means for a stack as a whole (docs/internals/design/releases.md#dependencies).
 
 #include <vector>
 

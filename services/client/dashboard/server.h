@@ -1,5 +1,5 @@
 #pragma once
-// The web server of the dashboard (decision 0052).
+// The web server of the dashboard (docs/internals/design/operation.md#status).
 
 #include "core/model/address.h"
 #include "services/client/console/console.h"

@@ -1,5 +1,6 @@
 #pragma once
-// The checks of `doctor --site`: whether the cluster can be left alone (docs/guide/before-you-leave.md).
+// The checks of `doctor --site`: whether the cluster can be left alone
+// (docs/guide/sites/site.md#before-you-leave-the-site).
 
 #include "services/client/console/console.h"
 #include "services/client/console/exit_code.h"

@@ -1,6 +1,6 @@
 #pragma once
 // Sends an image archive to the daemon, without what the node has
-// (docs/decisions/0039-layer-deltas.md).
+// (docs/internals/design/images.md#deltas).
 
 #include <string>
 

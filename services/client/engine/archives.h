@@ -10,7 +10,8 @@
 
 namespace es::client {
 
-// POST lists the layers of the node (docs/formats/layer-delta.md). Docker's daemon responds with 404.
+// POST lists the layers of the node (docs/internals/formats/layer-delta.md). Docker's daemon
+// responds with 404.
 constexpr const char* kLayersTarget = "/edgeswarm/v1/layers";
 
 // Returns a request for POST /images/load. The caller adds the archive to upload.

@@ -1,6 +1,7 @@
 #pragma once
 // ClusterPin: what a context knows about its cluster. ssh proves which board answers, but not that it
-// still belongs to this cluster, nor that it is a manager (decision 0050).
+// still belongs to this cluster, nor that it is a manager
+// (docs/internals/design/operation.md#laptops).
 
 #include <map>
 #include <string>

@@ -1,5 +1,5 @@
 #pragma once
-// Finds a manager among the boards of a context (decision 0050).
+// Finds a manager among the boards of a context (docs/internals/design/operation.md#laptops).
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 #pragma once
 // SshProcess: the system's ssh, running one command on a board. All commands for a board share one
-// login, which stays open for a minute after the last one (decision 0050). Any thread can start
-// one.
+// login, which stays open for a minute after the last one
+// (docs/internals/design/operation.md#laptops). Any thread can start one.
 
 #include <string>
 #include <utility>

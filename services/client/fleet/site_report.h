@@ -1,5 +1,5 @@
 #pragma once
-// SiteReport: what a site tells an owner who cannot log in (docs/formats/report.md).
+// SiteReport: what a site tells an owner who cannot log in (docs/internals/formats/report.md).
 
 #include <string>
 #include <vector>

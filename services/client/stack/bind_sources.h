@@ -1,6 +1,7 @@
 #pragma once
-// Reads the files and directories that a stack binds by a relative path (docs/decisions/0064). This
-// needs no cluster, so a bundle can carry the result. resolve_binds() completes it in a deploy.
+// Reads the files and directories that a stack binds by a relative path
+// (docs/internals/design/releases.md#project-files). This needs no cluster, so a bundle can carry
+// the result. resolve_binds() completes it in a deploy.
 
 #include <string>
 #include <vector>

@@ -1,5 +1,6 @@
 #pragma once
-// Asks the cluster for a release. The leader carries it out (docs/decisions/0076).
+// Asks the cluster for a release. The leader carries it out
+// (docs/internals/design/releases.md#deploys).
 
 #include "services/client/compose/stack.h"
 #include "services/client/console/console.h"

@@ -1,6 +1,7 @@
 #pragma once
 // A large file or directory of a stack travels as an image with one layer, so that it stays out of
-// the cluster's state, and only what has changed is sent (docs/decisions/0064).
+// the cluster's state, and only what has changed is sent
+// (docs/internals/design/releases.md#project-files).
 
 #include <memory>
 #include <string>

@@ -136,6 +136,7 @@ class LocalEngine {
     const Status built = run(words, input.get(), STDERR_FILENO, STDERR_FILENO);
     for (const auto& [name, value] : added) unsetenv(name.c_str());
     ES_CHECK(built);
+    // For FROM scratch, the cache of Podman 4.3 and 5.8 can return the image of another platform.
     return save(wanted.names, platform, STDERR_FILENO,
                 "check that its base has this platform, and build with `no_cache: true`");
   }

@@ -1,5 +1,6 @@
 #pragma once
-// Asks the nodes what a deploy does to the volume of a relative bind mount (docs/decisions/0064).
+// Asks the nodes what a deploy does to the volume of a relative bind mount
+// (docs/internals/design/releases.md#project-files).
 
 #include <string>
 

@@ -1,5 +1,6 @@
 #pragma once
-// Turns the relative bind mounts of a stack into configs, images and volumes (docs/decisions/0064).
+// Turns the relative bind mounts of a stack into configs, images and volumes
+// (docs/internals/design/releases.md#project-files).
 
 #include <string>
 #include <vector>

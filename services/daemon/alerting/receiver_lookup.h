@@ -1,6 +1,7 @@
 #pragma once
 // ReceiverLookup: looks up the receivers of alerts ahead of need. Each manager does so, because any of
-// them may have to report that the board with the site's name server is lost (docs/decisions/0087).
+// them may have to report that the board with the site's name server is lost
+// (docs/internals/design/networks.md#name-lookups).
 
 #include <set>
 #include <string>

@@ -1,6 +1,7 @@
 #pragma once
 // SiteMonitor: finds the problems of `status` while nobody asks, for their history and for alerts
-// (docs/decisions/0068). It polls on the leader, and on managers that have none.
+// (docs/internals/design/operation.md#alerts). It polls on the leader, and on managers that have
+// none.
 
 #include <memory>
 #include <optional>

@@ -21,7 +21,7 @@ struct AllowedRead {
 };
 
 // A route belongs here only if it changes nothing, uses no login, and shows no token, key or
-// content of a file. docs/guide/reference/security.md tells users what these routes show.
+// content of a file. docs/guide/operate/security.md tells users what these routes show.
 constexpr AllowedRead kAllowedReads[] = {
     {"/_ping"},
     {"/version"},

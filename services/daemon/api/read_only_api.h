@@ -1,6 +1,7 @@
 #pragma once
-// ReadOnlyApi: what a task gets that binds the socket read-only (docs/decisions/0094). It passes the
-// requests for a list of routes on to the API, and refuses all others with status 403.
+// ReadOnlyApi: what a task gets that binds the socket read-only
+// (docs/internals/design/operation.md#dockers-socket). It passes the requests for a list of routes
+// on to the API, and refuses all others with status 403.
 
 #include <memory>
 #include <vector>

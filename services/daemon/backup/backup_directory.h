@@ -1,6 +1,6 @@
 #pragma once
 // BackupDirectory: the scheduled backups of one cluster in a directory. It touches no file with
-// another kind of name (docs/formats/backup.md). All functions block.
+// another kind of name (docs/internals/formats/backup.md). All functions block.
 
 #include <functional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // BackupReceiver: stores the encrypted backups that managers send to this node, and sends each back
-// to be verified (docs/formats/backup.md). It never has their passphrase.
+// to be verified (docs/internals/formats/backup.md). It never has their passphrase.
 
 #include "core/wire/backup_stream.h"
 #include "platform/linux/loop/jobs.h"

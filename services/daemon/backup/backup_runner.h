@@ -1,7 +1,7 @@
 #pragma once
 // BackupRunner: while this node leads, it makes the backups of Cluster::backup when they are due,
 // and records how each has ended. A child process does the work, so that the memory of scrypt and
-// of the state leaves with it (docs/decisions/0069-scheduled-backups.md).
+// of the state leaves with it (docs/internals/design/volumes.md#backups).
 
 #include <memory>
 #include <optional>

@@ -70,7 +70,8 @@ Status ExecRelay::run(const os::Cancellation& cancellation,
 }
 
 // docker-py (5.0 to 7.1) loses output that it receives in one read with the head
-// (findings/docker-py-exec-output-with-head.sh). A Unix socket tells when the head has been read.
+// (tests/upstream/docker-py-exec-output-with-head.sh). A Unix socket tells when the head has been
+// read.
 Status ExecRelay::send_head(const os::Cancellation& cancellation) {
   if (client_ < 0 || !write_some(client_, to_client_)) return {};
   int unread_bytes = 0;

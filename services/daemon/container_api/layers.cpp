@@ -1,5 +1,5 @@
 // Tells `edgeswarm image load` and `bundle apply` what an archive may omit
-// (docs/formats/layer-delta.md).
+// (docs/internals/formats/layer-delta.md).
 
 #include <algorithm>
 #include <set>

@@ -1,5 +1,5 @@
-// The snapshot of a group of volumes, for a backup (docs/formats/backup.md). A manager passes the
-// request on to the node of the group's mirror, or to its owner.
+// The snapshot of a group of volumes, for a backup (docs/internals/formats/backup.md). A manager
+// passes the request on to the node of the group's mirror, or to its owner.
 
 #include <algorithm>
 

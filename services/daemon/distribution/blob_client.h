@@ -1,6 +1,6 @@
 #pragma once
 // BlobClient: downloads parts of blobs from other nodes, in ranges whose size and number follow a
-// congestion window for each sender (docs/decisions/0040-transfer-of-layers.md). It runs on the
+// congestion window for each sender (docs/internals/design/images.md#distribution). It runs on the
 // loop's thread, so downloads continue while their job unpacks.
 
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 // BlobServer: sends parts of this node's images to other nodes, also of images that are still
-// arriving (docs/decisions/0040-transfer-of-layers.md). It runs on the loop's thread, and replies
-// to every request.
+// arriving (docs/internals/design/images.md#distribution). It runs on the loop's thread, and
+// replies to every request.
 
 #include <cstdint>
 #include <list>

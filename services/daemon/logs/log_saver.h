@@ -1,7 +1,7 @@
 #pragma once
-// LogSaver: saves the end of the output of failed tasks (docs/decisions/0031). A node saves that of
-// its own tasks. A manager also fetches a copy for each failure in its tables. A saved log is
-// removed with its task.
+// LogSaver: saves the end of the output of failed tasks
+// (docs/internals/design/tasks.md#saved-logs). A node saves that of its own tasks. A manager also
+// fetches a copy for each failure in its tables. A saved log is removed with its task.
 
 #include <cstdint>
 #include <functional>

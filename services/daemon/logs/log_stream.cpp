@@ -9,7 +9,7 @@ namespace es::daemon {
 
 namespace {
 
-// Must not be below the length at which the shim splits lines (docs/formats/shim.md).
+// Must not be below the length at which the shim splits lines (docs/internals/formats/shim.md).
 constexpr size_t kMaxRecordBytes = 4096;
 // The memory for decoding one batch. A batch of empty lines needs the most.
 constexpr size_t kMaxBatchMemoryBytes = 4 * wire::kStreamWindowBytes;

@@ -1,5 +1,6 @@
 #pragma once
-// SavedLog: the end of a task's output at its last failure (docs/decisions/0031).
+// SavedLog: the end of a task's output at its last failure
+// (docs/internals/design/tasks.md#saved-logs).
 
 #include <cstddef>
 #include <cstdint>

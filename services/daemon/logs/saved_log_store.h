@@ -1,6 +1,7 @@
 #pragma once
 // SavedLogStore: keeps saved logs in encrypted files, one for each task, and limits the writes to
-// the card. A log that may not be written yet waits in memory (docs/decisions/0031).
+// the card. A log that may not be written yet waits in memory
+// (docs/internals/design/tasks.md#saved-logs).
 
 #include <cstdint>
 #include <map>

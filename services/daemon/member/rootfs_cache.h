@@ -1,7 +1,7 @@
 #pragma once
 // RootfsCache: the images of this node, as the driver uses them. In a crash loop, it passes the
 // root file system of a failed container to the next one, if the container has not changed it. A
-// new one would cost the card about 200 KB in directories (docs/decisions/0002).
+// new one would cost the card about 200 KB in directories.
 
 #include <functional>
 #include <map>

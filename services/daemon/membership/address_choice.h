@@ -1,6 +1,7 @@
 #pragma once
-// The rules for a machine with several addresses (docs/decisions/0035). They depend only on their
-// arguments; network_address.h applies them to this machine.
+// The rules for a machine with several addresses
+// (docs/internals/design/networks.md#node-addresses). They depend only on their arguments;
+// network_address.h applies them to this machine.
 
 #include <cstdint>
 #include <map>
@@ -21,7 +22,7 @@ struct LocalAddress {
   bool is_tunnel = false;          // point-to-point, as that of a VPN
   bool loopback = false;
   bool v6 = false;
-  bool is_kept = false;  // without a lease (docs/decisions/0085)
+  bool is_kept = false;  // without a lease (docs/internals/design/networks.md#node-addresses)
 
   // False for loopback, and for the bridges of container engines and hypervisors, such as docker0.
   bool is_external() const;

@@ -1,6 +1,6 @@
 #pragma once
 // Autolock: reconciles the lock of the data disk with the cluster's autolock setting
-// (docs/decisions/0019-autolock-and-ca-rotation.md).
+// (docs/internals/design/security.md#autolock).
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
 // KeyRenewal: gives a worker a new data key if its present one has sealed the cluster's state
-// (docs/formats/store.md). A disk keeps the blocks of deleted rows and files, so the secrets of a
-// former manager are gone only when no key opens them any more.
+// (docs/internals/formats/store.md). A disk keeps the blocks of deleted rows and files, so the
+// secrets of a former manager are gone only when no key opens them any more.
 
 #include <atomic>
 #include <functional>

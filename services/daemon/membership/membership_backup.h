@@ -1,6 +1,7 @@
 #pragma once
 // MembershipBackup: a sealed copy of the store's membership record, in a file outside the store.
-// With it, a node whose store is damaged finds its cluster again (docs/decisions/0002).
+// With it, a node whose store is damaged finds its cluster again
+// (docs/internals/design/consensus.md#the-store).
 //
 // The copy is written before the record, or else removed. So it never has an older Raft ID than
 // the one with which the node may have voted. Use it from one thread at a time.

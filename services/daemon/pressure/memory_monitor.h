@@ -1,8 +1,8 @@
 #pragma once
-// MemoryMonitor: ends a task before the board runs out of memory (docs/decisions/0060). It sleeps
-// until the kernel reports that the tasks have reached their common ceiling (cgroup v2), or that
-// programs wait for memory (PSI). Above the ceiling, the kernel throttles tasks instead of killing
-// one, which leaves the time to choose.
+// MemoryMonitor: ends a task before the board runs out of memory
+// (docs/internals/design/tasks.md#resources). It sleeps until the kernel reports that the tasks
+// have reached their common ceiling (cgroup v2), or that programs wait for memory (PSI). Above the
+// ceiling, the kernel throttles tasks instead of killing one, which leaves the time to choose.
 
 #include <map>
 #include <optional>

@@ -1,8 +1,9 @@
 #pragma once
 // MountMonitor: ends a task whose volume or bind mount is on a disk that has dropped off the bus.
 // Such a mount stays dead when the disk returns, and many programs do not exit because of that.
-// It also ends one that has started without a disk, when that is mounted (docs/decisions/0060),
-// and one whose share was mounted again. A share is a file system of FUSE or of a server.
+// It also ends one that has started without a disk, when that is mounted
+// (docs/internals/design/tasks.md#resources), and one whose share was mounted again. A share is a
+// file system of FUSE or of a server.
 
 #include <functional>
 #include <map>

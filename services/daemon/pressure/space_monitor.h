@@ -1,7 +1,7 @@
 #pragma once
 // SpaceMonitor: finds out what fills a disk, and ends a task whose writable layer does, before the
-// volumes of others run out (docs/decisions/0060). It reads directories only while the free space
-// is low and falling. Old images go before any task does.
+// volumes of others run out (docs/internals/design/tasks.md#resources). It reads directories only
+// while the free space is low and falling. Old images go before any task does.
 
 #include <optional>
 #include <string>

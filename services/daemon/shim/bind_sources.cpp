@@ -89,7 +89,7 @@ bool adjust_options(int config, const BindSource& source, bool& is_stateful) {
   if ((flags & MS_NOSUID) == 0) remove_option(options, size, "\"nosuid\"");
   if ((flags & MS_NODEV) == 0) remove_option(options, size, "\"nodev\"");
   if ((flags & MS_NOEXEC) == 0) remove_option(options, size, "\"noexec\"");
-  // A file has no submounts, and crun 1.8.1 fails on it (findings/crun-rro-on-a-file.sh).
+  // A file has no submounts, and crun 1.8.1 fails on it (tests/upstream/crun-rro-on-a-file.sh).
   const int directory = open_at(AT_FDCWD, source.path, O_PATH | O_DIRECTORY);
   if (directory == -ENOTDIR) remove_option(options, size, "\"rro\"");
   if (directory >= 0) close(directory);

@@ -1,6 +1,6 @@
 // edgeswarm-shim: the monitor of one task. It is the parent of the container, keeps its output, and
 // records how it ended. It does not need the daemon, never kills the container, and ends with
-// it. docs/formats/shim.md is its manual.
+// it. docs/internals/formats/shim.md is its manual.
 
 #include <stddef.h>
 

@@ -1,5 +1,6 @@
 #pragma once
-// What the shim does besides supervising a task. docs/formats/shim.md describes each mode.
+// What the shim does besides supervising a task. docs/internals/formats/shim.md describes each
+// mode.
 
 #include "services/daemon/shim/options.h"
 

@@ -1,6 +1,6 @@
 #pragma once
-// The command line of the shim; see docs/formats/shim.md. It contains no secrets; those are in the
-// bundle.
+// The command line of the shim; see docs/internals/formats/shim.md. It contains no secrets; those
+// are in the bundle.
 
 #include <stddef.h>
 #include <stdint.h>

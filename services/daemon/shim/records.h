@@ -1,6 +1,7 @@
 #pragma once
 // Writes `started` and `exit`, two small text files in the task's directory that outlive all
-// processes. Each is created through a rename. docs/formats/shim.md describes their lines.
+// processes. Each is created through a rename. docs/internals/formats/shim.md describes their
+// lines.
 
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 // SegmentedLog: writes the output of a task to files that are named by the offset of their first
 // byte. It keeps the newest `segments` files; if there are to be none, it drops the output.
-// docs/formats/shim.md describes the frames.
+// docs/internals/formats/shim.md describes the frames.
 
 #include <stddef.h>
 #include <stdint.h>

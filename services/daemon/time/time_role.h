@@ -1,6 +1,6 @@
 #pragma once
-// TimeRole: whom a board asks for the time, and whom it tells (docs/decisions/0070). These functions
-// do no I/O.
+// TimeRole: whom a board asks for the time, and whom it tells
+// (docs/internals/design/operation.md#time). These functions do no I/O.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,7 @@
 #pragma once
-// TimeSync: keeps this board's chronyd in the role that the cluster gives it (docs/decisions/0070).
-// Without a chronyd, it only looks whether one has started.
+// TimeSync: keeps this board's chronyd in the role that the cluster gives it
+// (docs/internals/design/operation.md#time). Without a chronyd, it only looks whether one has
+// started.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Successor: a daemon that takes over from this process in an upgrade, with the same arguments. What
-// it inherits is an interface between versions (docs/formats/upgrade.md).
+// it inherits is an interface between versions (docs/internals/formats/upgrade.md).
 
 #include <cstdint>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 // SystemTrial: reboots the board into a system that is staged, and judges it after the boot. U-Boot
 // and the card image bring the old system back if this daemon never gets that far
-// (docs/decisions/0073-system-updates.md).
+// (docs/internals/design/boards.md#systems).
 
 #include <functional>
 #include <string>

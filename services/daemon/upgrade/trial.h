@@ -1,7 +1,7 @@
 #pragma once
 // The trial of a new program. The old program supervises it as its parent process, and stays
 // installed meanwhile. So going back depends neither on the new program nor on systemd, and after a
-// power cut, the old program is the one that starts (docs/decisions/0057-upgrades.md).
+// power cut, the old program is the one that starts (docs/internals/design/boards.md#upgrades).
 
 #include <string_view>
 

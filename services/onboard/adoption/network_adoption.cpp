@@ -173,6 +173,7 @@ class NetworkRemedy {
     if (!removed_.empty()) {
       steps.insert(steps.begin(),
                    "`" + disconnects_ + "docker network rm " + joined_with(removed_, " ") + "`");
+      // Without --force-recreate, Compose 5.5 keeps the containers with the old network's ID.
       console.err("The removal of a network keeps all containers and volumes. To undo it:\n" +
                   way_back_ +
                   "  docker compose up -d --force-recreate   # in each project that was in it\n");

@@ -1,5 +1,6 @@
 #pragma once
-// Gives each disk-label of edgeswarm.conf a line in /etc/fstab (docs/boards.md, "USB disks").
+// Gives each disk-label of edgeswarm.conf a line in /etc/fstab
+// (docs/guide/data/volumes.md#usb-disks).
 
 #include <string>
 #include <vector>

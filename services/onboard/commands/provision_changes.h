@@ -1,7 +1,8 @@
 #pragma once
 // On a stock Raspberry Pi OS from `site create`, carries the edited lines of edgeswarm.conf for Wi-Fi and
-// ssh over to the system's own files (docs/decisions/0105). Only a line that has changed since it was
-// last applied acts, so what an administrator has set in another way stays.
+// ssh over to the system's own files (docs/internals/design/boards.md#new-sites). Only a line that
+// has changed since it was last applied acts, so what an administrator has set in another way
+// stays.
 
 #include <string>
 

@@ -1,5 +1,6 @@
 #pragma once
-// Stops the tasks of this machine in order, also without a daemon (decision 0032).
+// Stops the tasks of this machine in order, also without a daemon
+// (docs/internals/design/tasks.md#shutdown).
 
 #include <string>
 

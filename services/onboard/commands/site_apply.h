@@ -1,6 +1,7 @@
 #pragma once
-// site apply: the first board of a site applies its bundle, once (docs/decisions/0074). The line
-// site-bundle says that this is still to do, so the command goes on after any power cut.
+// site apply: the first board of a site applies its bundle, once
+// (docs/internals/design/boards.md#new-sites). The line site-bundle says that this is still to do,
+// so the command goes on after any power cut.
 
 #include <string>
 

@@ -1,4 +1,4 @@
-// Lets the daemon probe the paths that tasks use (decision 0033).
+// Lets the daemon probe the paths that tasks use (docs/internals/design/networks.md#data-paths).
 
 #include <net/if.h>
 #include <poll.h>

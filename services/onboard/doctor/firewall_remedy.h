@@ -1,6 +1,6 @@
 #pragma once
 // The commands with which Docker, ufw and firewalld let the packets of edgeswarm pass, now and
-// after a reboot. See decision 0034.
+// after a reboot. See docs/internals/design/networks.md#other-programs.
 
 #include <set>
 #include <string>

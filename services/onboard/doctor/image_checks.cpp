@@ -1,4 +1,5 @@
-// Asks a manager whether the loaded images of services would outlive a node (decision 0041).
+// Asks a manager whether the loaded images of services would outlive a node
+// (docs/internals/design/images.md#loaded-images).
 
 #include <poll.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 // `bundle apply` for channels: URLs at which a web server has the newest bundle of a series
-// (docs/decisions/0071).
+// (docs/internals/design/bundles.md#channels).
 
 #include "services/onboard/updater/options.h"
 

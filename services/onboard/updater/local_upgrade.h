@@ -15,7 +15,8 @@ Status install_program(const UpdaterContext& context, const bundle::BundleFile& 
 // Pre: the board needs the system. Errors: those of SystemSlots::stage(), and of the daemon.
 Status install_system(const UpdaterContext& context, const bundle::BundleFile& file);
 
-// Replaces the program of a daemon that is dead (docs/decisions/0105). Errors: as for install_program().
+// Replaces the program of a daemon that is dead (docs/internals/design/bundles.md#the-updater).
+// Errors: as for install_program().
 Status repair_program(const UpdaterContext& context, const bundle::BundleFile& file);
 
 // Repeats this command with the daemon's program, and returns only an error.

@@ -1,5 +1,5 @@
 #pragma once
-// Sends the site's report to report-url (docs/decisions/0099).
+// Sends the site's report to report-url (docs/internals/design/bundles.md#reports).
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Which keys may sign bundles: those of a board's settings, until its root key has signed a list of
-// them (docs/formats/bundle.md). A key is named by the digest of its public part.
+// them (docs/internals/formats/bundle.md). A key is named by the digest of its public part.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,7 @@
 #pragma once
-// The header of a bundle: its manifest and the manifest's signature (docs/formats/bundle.md). The
-// manifest has the digest of each part, so the signature covers the whole file.
+// The header of a bundle: its manifest and the manifest's signature
+// (docs/internals/formats/bundle.md). The manifest has the digest of each part, so the signature
+// covers the whole file.
 
 #include <array>
 #include <cstdint>

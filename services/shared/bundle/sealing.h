@@ -1,6 +1,6 @@
 #pragma once
 // What the publisher and the site must agree on to seal and open the parts of a bundle
-// (docs/formats/bundle.md).
+// (docs/internals/formats/bundle.md).
 
 #include <string>
 #include <string_view>

@@ -15,7 +15,7 @@ constexpr const char* kDefaultConfigFile = "/etc/edgeswarm.conf";
 
 struct ConfigError {
   // What a wrong line stops. Most stop nothing, because only a running board can get the version
-  // that knows them (docs/decisions/0022).
+  // that knows them (docs/internals/design/boards.md#settings).
   enum class Stops { kNothing, kChannels, kDaemon };
 
   std::string message;            // "line 3: …"

@@ -55,7 +55,8 @@ constexpr size_t kMaxSiteBoards = 64;
 // The name of a site's bundle. It is the default of `bundle create`, so later bundles replace it.
 constexpr const char* kSiteSeries = "default";
 
-// What `edgeswarm site create` writes for the first board (docs/decisions/0074).
+// What `edgeswarm site create` writes for the first board
+// (docs/internals/design/boards.md#new-sites).
 struct SiteSettings {
   std::string secret;               // a valid SiteSecret; empty: used, or no site
   std::vector<std::string> boards;  // all host names; not empty with `secret` or `bundle`
@@ -99,7 +100,8 @@ struct Settings {
   registry::Settings registries;
   // Upload rate limit for sharing images; 0: none.
   int64_t share_bytes_per_second = 0;
-  uint32_t store_alignment_bytes = 4096;  // a file system block (docs/decisions/0002-storage.md)
+  // A file system block (docs/internals/design/consensus.md#the-store).
+  uint32_t store_alignment_bytes = 4096;
 
   // Enrollment of a node that is in no cluster. At most one of the first two and site.secret is set.
   std::string join_token;

@@ -1,7 +1,7 @@
 #pragma once
 // Keeps the digests of images in an archive of `image save`, for a backup. A service may be pinned
 // to an index whose manifests name compressed layers, and no node has those any more. So the index
-// cannot describe the archive, and is added beside it (docs/formats/backup.md).
+// cannot describe the archive, and is added beside it (docs/internals/formats/backup.md).
 
 #include <map>
 #include <string>

@@ -1,6 +1,7 @@
 #pragma once
 // The templates of --format and of alerts: Go's language with Docker's functions, over JSON documents
-// (docs/formatting.md). Strings from a document pass through one_line() before they are printed.
+// (docs/guide/reference/formatting.md). Strings from a document pass through one_line() before they
+// are printed.
 
 #include <string>
 #include <string_view>

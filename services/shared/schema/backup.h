@@ -1,5 +1,5 @@
 #pragma once
-// Backups by schedule (docs/guide/backup.md).
+// Backups by schedule (docs/guide/data/backup.md).
 
 #include <optional>
 #include <string>

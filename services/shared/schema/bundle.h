@@ -1,5 +1,6 @@
 #pragma once
-// What managers record about a series of bundles in the cluster's labels (docs/formats/bundle.md).
+// What managers record about a series of bundles in the cluster's labels
+// (docs/internals/formats/bundle.md).
 
 #include <string>
 

@@ -1,5 +1,6 @@
 #pragma once
-// The overview has the facts behind `status`, `node stats` and the dashboard (docs/decisions/0052).
+// The overview has the facts behind `status`, `node stats` and the dashboard
+// (docs/internals/design/operation.md#status).
 
 #include <map>
 #include <optional>

@@ -1,5 +1,5 @@
 #pragma once
-// The steps of `edgeswarm restore` (docs/decisions/0056-backup-and-restore.md).
+// The steps of `edgeswarm restore` (docs/internals/design/volumes.md#restores).
 
 #include <map>
 #include <string>

@@ -1,5 +1,6 @@
 #pragma once
-// What all documents of /edgeswarm/v1 have in common. docs/formats/api.md is made from this directory.
+// What all documents of /edgeswarm/v1 have in common. docs/internals/formats/api.md is made from
+// this directory.
 
 #include <array>
 #include <cstdint>

@@ -1,5 +1,5 @@
 #pragma once
-// The roll-out of a new binary (docs/formats/upgrade.md).
+// The roll-out of a new binary (docs/internals/formats/upgrade.md).
 
 #include <string>
 #include <vector>

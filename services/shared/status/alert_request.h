@@ -1,5 +1,6 @@
 #pragma once
-// Makes the HTTP requests for alerts and heartbeats (docs/guide/alerts.md).
+// Makes the HTTP requests for alerts and heartbeats
+// (docs/guide/operate/monitoring.md#get-a-message-when-something-breaks).
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 // BootCard: the two system slots of the card image, and the state that tells U-Boot which one to
-// boot (docs/formats/card.md). All functions block. Errors of all: kIo, kNotFound.
+// boot (docs/internals/formats/card.md). All functions block. Errors of all: kIo, kNotFound.
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// What a node knows about changes of its program (docs/formats/upgrade.md). The programs before and
-// after a change both read this record, so a field must keep its meaning.
+// What a node knows about changes of its program (docs/internals/formats/upgrade.md). The programs
+// before and after a change both read this record, so a field must keep its meaning.
 
 #include <array>
 #include <cstdint>

@@ -1,8 +1,8 @@
 #pragma once
 // SystemSlots: changes the system of the card image so that a power cut at any step leaves a board
-// that boots a system that works (docs/formats/upgrade.md). It keeps a record in the data directory,
-// which tells the daemon after the reboot what is on trial, and for whom. All functions block. Errors
-// of all: kIo, kNotFound.
+// that boots a system that works (docs/internals/formats/upgrade.md). It keeps a record in the data
+// directory, which tells the daemon after the reboot what is on trial, and for whom. All functions
+// block. Errors of all: kIo, kNotFound.
 
 #include <optional>
 #include <string>

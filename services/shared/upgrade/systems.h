@@ -1,6 +1,6 @@
 #pragma once
 // Chooses the system of a bundle for a node, and compares it with the one that the node runs. The
-// header of a system file is in docs/formats/card.md.
+// header of a system file is in docs/internals/formats/card.md.
 
 #include <string_view>
 

@@ -1,8 +1,8 @@
 #pragma once
 // Sends a bundle over a stream socket, from the command line to a manager, and from there to each
-// node (docs/formats/upgrade.md). The header goes first, so the receiver stores no byte of a bundle
-// that it does not trust, or has already. All functions block. If the other side is gone or silent,
-// they fail with kUnavailable.
+// node (docs/internals/formats/upgrade.md). The header goes first, so the receiver stores no byte
+// of a bundle that it does not trust, or has already. All functions block. If the other side is
+// gone or silent, they fail with kUnavailable.
 
 #include <string>
 #include <vector>

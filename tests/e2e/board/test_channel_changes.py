@@ -1,4 +1,4 @@
-"""A bundle changes its site, and comes from a second server or a USB stick (docs/guide/channels.md)."""
+"""A bundle changes its site, and comes from a second server or a USB stick (docs/guide/sites/bundles.md)."""
 import concurrent.futures
 import datetime
 import json

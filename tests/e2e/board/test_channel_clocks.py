@@ -1,4 +1,4 @@
-"""A board with a wrong clock takes bundles and key lists, and sends its report (docs/guide/time.md)."""
+"""A board with a wrong clock takes bundles and key lists, and sends its report (docs/guide/operate/cluster.md#keep-the-right-time)."""
 import json
 import pathlib
 import subprocess

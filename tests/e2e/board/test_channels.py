@@ -1,4 +1,4 @@
-"""Managers fetch bundles from real web servers (docs/guide/upgrades.md, "From a web server")."""
+"""Managers fetch bundles from real web servers (docs/guide/sites/bundles.md#from-a-web-server)."""
 import datetime
 import http.server
 import json
@@ -200,7 +200,7 @@ def test_server_without_etags_and_ranges(lab, channel):
 
 
 class RangesWithStatus200(http.server.BaseHTTPRequestHandler):
-    """Responds as `rclone serve s3` 1.73 does (findings/rclone-s3-sends-ranges-with-200.sh)."""
+    """Responds as `rclone serve s3` 1.73 does (tests/upstream/rclone-s3-sends-ranges-with-200.sh)."""
 
     def do_GET(self):
         content = pathlib.Path(self.server.root, self.path[1:]).read_bytes()

@@ -1,4 +1,5 @@
-"""The timer gives a board whose daemon is dead a corrected program (docs/guide/upgrades.md). test_update_timer.py has systemd's part."""
+"""The timer gives a board whose daemon is dead a corrected program (docs/guide/operate/upgrades.md). test_update_timer.py has systemd's
+part."""
 import os
 import pathlib
 

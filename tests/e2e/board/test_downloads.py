@@ -1,4 +1,4 @@
-"""A site fetches only what its cluster lacks (docs/guide/downloads.md)."""
+"""A site fetches only what its cluster lacks (docs/guide/sites/bundles.md#what-a-site-downloads)."""
 import contextlib
 import http.server
 import json

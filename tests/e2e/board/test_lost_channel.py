@@ -1,4 +1,4 @@
-"""No bundle cuts a site of one board off from its server (docs/guide/channels.md). Each test goes on where the last one has ended."""
+"""No bundle cuts a site of one board off from its server (docs/guide/sites/bundles.md). Each test goes on where the last one has ended."""
 import json
 
 import pytest

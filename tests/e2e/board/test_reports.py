@@ -1,4 +1,4 @@
-"""When a site sends its report, what that has, and what `site ls` makes of it (docs/formats/report.md)."""
+"""When a site sends its report, what that has, and what `site ls` makes of it (docs/internals/formats/report.md)."""
 import base64
 import http.server
 import json

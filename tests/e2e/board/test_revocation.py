@@ -1,4 +1,5 @@
-"""A root key revokes a stolen signing key (docs/guide/lost-laptop.md). Each test goes on where the last one has ended."""
+"""A root key revokes a stolen signing key (docs/guide/sites/fleet.md#revoke-a-stolen-key). Each test goes on where the last one has
+ended."""
 import datetime
 import itertools
 import json

@@ -1,4 +1,4 @@
-"""One bundle has the program and the stacks (docs/guide/upgrades.md, "With edgeswarm and the system")."""
+"""One bundle has the program and the stacks (docs/guide/sites/bundles.md#with-edgeswarm-and-the-system)."""
 import base64
 import json
 import os

@@ -1,4 +1,4 @@
-"""--adopt and the networks of a Docker on the same board (docs/guide/from-compose.md)."""
+"""--adopt and the networks of a Docker on the same board (docs/guide/start/migrate.md)."""
 import os
 import re
 import shutil

@@ -1,4 +1,4 @@
-"""Six fixed days of the differential test (docs/TESTING.md): Docker Compose and two boards must agree on each."""
+"""Six fixed days of the differential test (docs/internals/testing.md): Docker Compose and two boards must agree on each."""
 import os
 
 import pytest

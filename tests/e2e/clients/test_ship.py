@@ -1,4 +1,4 @@
-"""The loop of docs/guide/your-program.md, with config/examples/hello and a real Docker or Podman as the laptop's engine."""
+"""The loop of docs/guide/run/deploy.md, with config/examples/hello and a real Docker or Podman as the laptop's engine."""
 import json
 import os
 import pathlib

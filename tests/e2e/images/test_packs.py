@@ -1,4 +1,4 @@
-"""A large layer is one SquashFS file, which is mounted while a task uses it (docs/decisions/0108-packed-layers.md)."""
+"""A large layer is one SquashFS file, which is mounted while a task uses it (docs/internals/design/images.md#packs)."""
 import hashlib
 import pathlib
 import random

@@ -1,4 +1,5 @@
-"""RabbitMQ and MariaDB name their files after the host. Both keep all that they have confirmed (decision 0061)."""
+"""RabbitMQ and MariaDB name their files after the host. Both keep all that they have confirmed
+(docs/internals/design/volumes.md#bindings)."""
 import os
 import subprocess
 import sys

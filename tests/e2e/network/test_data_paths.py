@@ -1,4 +1,4 @@
-"""Nodes find out that the path of tasks is dead, say so, and avoid it (decision 0033)."""
+"""Nodes find out that the path of tasks is dead, say so, and avoid it (docs/internals/design/networks.md#data-paths)."""
 import pytest
 
 from lib.advice import follow_advice

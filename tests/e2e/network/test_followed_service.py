@@ -1,4 +1,4 @@
-"""Real servers, each in turn the service that the floating address follows (docs/guide/networks.md).
+"""Real servers, each in turn the service that the floating address follows (docs/guide/run/networks.md).
 
 After an update, and after the death of its board, a client that keeps sending, and is restarted if it exits, works again.
 """

@@ -1,4 +1,4 @@
-"""What can serve keeps serving, and `status` sees what has stopped (decisions 0033 and 0062)."""
+"""What can serve keeps serving, and `status` sees what has stopped (docs/internals/design/networks.md#data-paths and #load-balancing)."""
 import re
 import time
 

@@ -116,7 +116,7 @@ def test_short_outage(lab):
 
 def test_removed_task(lab):
     """Connections to a task that the cluster has forgotten do not wait for the timeout."""
-    lab["m1"].machine.run("ip", "-6", "route", "add", "default", "dev", "eth0")  # docs/guide/limits.md, "Networks"
+    lab["m1"].machine.run("ip", "-6", "route", "add", "default", "dev", "eth0")  # docs/guide/reference/limits.md, "Networks"
     clients = connect_all(lab, "removed")
     lab.lan.unplug(lab["w2"].port)
     lab["m1"].es("node", "rm", "--force", "w2")

@@ -1,4 +1,4 @@
-"""The names and addresses of a task are those that programs and tools expect from Docker 28 (decision 0036)."""
+"""The names and addresses of a task are those that programs and tools expect from Docker 28 (docs/internals/design/networks.md#routing)."""
 import json
 import socket
 import subprocess

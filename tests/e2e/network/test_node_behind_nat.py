@@ -1,4 +1,4 @@
-"""A worker behind NAT has a session, but no data path (decision 0033)."""
+"""A worker behind NAT has a session, but no data path (docs/internals/design/networks.md#data-paths)."""
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
 from lib.programs import HOSTNAME_SERVER

@@ -1,4 +1,5 @@
-"""The services of a stack see the addresses of their clients, and send from their static ones (decision 0091)."""
+"""The services of a stack see the addresses of their clients, and send from their static ones
+(docs/internals/design/networks.md#source-addresses)."""
 import json
 import subprocess
 

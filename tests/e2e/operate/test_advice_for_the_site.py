@@ -94,7 +94,7 @@ def test_volume_is_restored_from_another_board(lab):
 
 
 def test_backup_before_a_migration(lab):
-    """The way back of docs/guide/your-program.md, for a program that converts its data when it starts."""
+    """The way back of docs/guide/run/deploy.md, for a program that converts its data when it starts."""
     board = lab["m1"]
 
     def deploy(script):

@@ -32,7 +32,7 @@ def corrupt_page(board, _leader=None):
 
 def corrupt_log_record(board, leader):
     """Kills the daemon, so that its last commits are only in the log. The bit is in the record before
-    the last one, which has a large entry, and therefore no copy (docs/formats/store.md)."""
+    the last one, which has a large entry, and therefore no copy (docs/internals/formats/store.md)."""
     def counts():
         return [board.metric(f"edgeswarm_store_{name}_total") for name in ("transactions", "checkpoints")]
 

@@ -9,7 +9,7 @@ from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 MANAGERS = ("m1", "m2", "m3")
-FIRST_PAGE = 32768  # has the schema (docs/formats/store.md)
+FIRST_PAGE = 32768  # has the schema (docs/internals/formats/store.md)
 
 
 @pytest.fixture(scope="module")

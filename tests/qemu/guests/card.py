@@ -1,4 +1,4 @@
-"""A Card: a file with the layout of docs/formats/card.md, and the part of the Pi's firmware that reads it."""
+"""A Card: a file with the layout of docs/internals/formats/card.md, and the part of the Pi's firmware that reads it."""
 import collections
 import mmap
 import os

@@ -1,4 +1,4 @@
-"""Makes system files (docs/formats/card.md) from others: with another kernel, or broken. Each function writes the file
+"""Makes system files (docs/internals/formats/card.md) from others: with another kernel, or broken. Each function writes the file
 `output`, with a version of its own, and returns that path."""
 import os
 import pathlib

@@ -1,5 +1,5 @@
-// The keys of Compose that Swarm does not have. docs/compose-keys.md is made from the table of
-// keys; ES_REWRITE=1 updates it.
+// The keys of Compose that Swarm does not have. docs/guide/reference/compose-keys.md is made from
+// the table of keys; ES_REWRITE=1 updates it.
 
 #include <doctest.h>
 

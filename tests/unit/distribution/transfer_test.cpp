@@ -1,5 +1,5 @@
 // Layers between nodes that share one loop: BlobServer, BlobClient and PeerSource
-// (docs/decisions/0040-transfer-of-layers.md).
+// (docs/internals/design/images.md#distribution).
 
 #include <doctest.h>
 

@@ -67,7 +67,7 @@ TEST_CASE("an extended header of a layer") {
       (void)layers::unpack(layer, dir.path());
     };
   };
-#ifndef ES_SYSTEM_LIBRARIES  // a known limit of that build (docs/BUILDING.md)
+#ifndef ES_SYSTEM_LIBRARIES  // a known limit of that build (docs/internals/building.md)
   check_growth("access control lists", 1'000, 4, [&](size_t size) {
     std::string entries;
     for (size_t i = 0; i < size; ++i) entries += "user:" + std::to_string(i) + ":rwx,";

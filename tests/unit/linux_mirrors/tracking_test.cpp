@@ -125,7 +125,8 @@ TEST_CASE("tracked passes miss no kind of write") { compare_passes(30); }
 
 TEST_CASE("slow: a thousand tracked passes miss no kind of write") { compare_passes(1'000); }
 
-// On a kernel that drops samples, about one of 15,000 was missing (docs/decisions/0066).
+// On a kernel that drops samples, about one of 15,000 was missing
+// (docs/internals/design/volumes.md#tracking).
 TEST_CASE("slow: each write is tracked, or the tracker knows that it has lost track") {
   const layers::TempDir directory;
   const std::string path = directory.path() + "/table";

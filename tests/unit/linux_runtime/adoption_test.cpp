@@ -1,5 +1,5 @@
-// Tasks outlive the daemon (docs/principles.md): a daemon is killed in the middle of its work, and
-// the next one takes over.
+// Tasks outlive the daemon (CONTRIBUTING.md#principles): a daemon is killed in the middle of its
+// work, and the next one takes over.
 
 #include <signal.h>
 #include <sys/wait.h>

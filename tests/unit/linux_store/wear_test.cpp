@@ -95,7 +95,7 @@ TEST_CASE("no nonce is used twice with a key, after torn writes and on copies of
     REQUIRE(store->commit({&batch}).ok());
     REQUIRE(store->checkpoint().ok());
     std::set<std::string> own_epochs;
-    for (const Operation& write : disk.trace.operations) {  // docs/formats/store.md
+    for (const Operation& write : disk.trace.operations) {  // docs/internals/formats/store.md
       if (write.kind != Operation::Kind::kWrite) continue;
       const size_t nonce_at = write.name == kLogFile ? 40 : 18;
       const std::string epoch = write.bytes.substr(0, 16);

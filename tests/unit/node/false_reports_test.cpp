@@ -1,6 +1,6 @@
 // Whatever a worker puts into any field of its registration or its report, it changes only what the
-// cluster knows about that worker (docs/decisions/0005). The fields come from the field lists, so a
-// new one is tested without a change here.
+// cluster knows about that worker (docs/internals/design/security.md#authorization). The fields
+// come from the field lists, so a new one is tested without a change here.
 
 #include <doctest.h>
 

@@ -1,5 +1,5 @@
 // Which nodes have an image, and how names are resolved
-// (docs/decisions/0017-image-distribution.md).
+// (docs/internals/design/images.md#distribution).
 
 #include "core/distribution/tracker.h"
 

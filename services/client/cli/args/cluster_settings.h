@@ -10,7 +10,8 @@
 
 namespace es::client::cli {
 
-// How many managers a cluster keeps that `init` or `node add` has created (docs/decisions/0089).
+// How many managers a cluster keeps that `init` or `node add` has created
+// (docs/internals/design/operation.md#laptops).
 constexpr const char* kManagersOfNewCluster = "3";
 
 // Declares the flags for cluster settings. They fill `changes` with a partial Swarm specification.

@@ -2,7 +2,7 @@
 // Syntax: the flags and arguments of a command, also of `daemon`. A command binds them to its
 // variables and calls parse(). This class also handles --help, the global flags, and errors in the
 // command line. We do not use CLI11, because it adds the C++ library's streams and locales to a
-// static binary, about 1 MB (docs/decisions/0003-no-iostreams.md).
+// static binary, about 1 MB (docs/internals/design/code.md#libraries).
 
 #include <functional>
 #include <optional>

@@ -1,4 +1,5 @@
-// bundle key-list: the only command that needs the root key (docs/decisions/0096).
+// bundle key-list: the only command that needs the root key
+// (docs/internals/design/security.md#the-root-key).
 
 #include <algorithm>
 #include <set>

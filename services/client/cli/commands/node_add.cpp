@@ -1,5 +1,5 @@
-// `edgeswarm node add`: see decisions 0050 and 0089. Each step first looks at what is there, so that the
-// command can be repeated after any failure.
+// `edgeswarm node add`: see docs/internals/design/operation.md#laptops. Each step first looks at
+// what is there, so that the command can be repeated after any failure.
 
 #include <algorithm>
 

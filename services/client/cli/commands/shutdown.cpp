@@ -1,4 +1,4 @@
-// `edgeswarm shutdown`: see decision 0032.
+// `edgeswarm shutdown`: see docs/internals/design/tasks.md#shutdown.
 
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"

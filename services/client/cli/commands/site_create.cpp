@@ -1,4 +1,4 @@
-// site create: the files for a stack of cards (docs/decisions/0074).
+// site create: the files for a stack of cards (docs/internals/design/boards.md#new-sites).
 
 #include <sys/stat.h>
 

@@ -1,4 +1,5 @@
-// site key: the public key to which a site's bundles are sealed (docs/decisions/0095).
+// site key: the public key to which a site's bundles are sealed
+// (docs/internals/design/bundles.md#sealing).
 
 #include "core/base/base64.h"
 #include "core/base/printable.h"

@@ -1,4 +1,4 @@
-// site ls: one table from the reports of many sites (docs/decisions/0099).
+// site ls: one table from the reports of many sites (docs/internals/design/bundles.md#reports).
 
 #include <algorithm>
 

@@ -1,4 +1,5 @@
-// site report: the report that a site also sends, or writes to a stick (docs/decisions/0099).
+// site report: the report that a site also sends, or writes to a stick
+// (docs/internals/design/bundles.md#reports).
 
 #include "services/client/fleet/site_report.h"
 

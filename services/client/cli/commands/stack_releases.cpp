@@ -1,4 +1,4 @@
-// `stack history`, `rollback`, `stop` and `start` (docs/decisions/0076).
+// `stack history`, `rollback`, `stop` and `start` (docs/internals/design/releases.md#deploys).
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// `edgeswarm time ls` and `time set`: see decision 0070.
+// `edgeswarm time ls` and `time set`: see docs/internals/design/operation.md#time.
 
 #include "core/base/printable.h"
 #include "platform/linux/os/cancellation.h"

@@ -1,5 +1,6 @@
 #pragma once
-// Selects the board of a context to which a command is sent (decision 0050).
+// Selects the board of a context to which a command is sent
+// (docs/internals/design/operation.md#laptops).
 
 #include <string>
 

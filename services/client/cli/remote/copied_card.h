@@ -1,5 +1,6 @@
 #pragma once
-// Keeps `node add` from taking the copy of a member's card for that member (docs/decisions/0088).
+// Keeps `node add` from taking the copy of a member's card for that member
+// (docs/internals/design/consensus.md#clones).
 
 #include <string>
 

@@ -190,7 +190,7 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
   if (!system.has_edgeswarm || !package.empty()) {
     if (system.architecture.empty())
       return unsupported("cannot install the package at " + url.to_string() +
-                         ", which has no dpkg; see docs/boards.md");
+                         ", which has no dpkg; see docs/guide/sites/boards.md");
     ES_TRY(file, obtain_package(console, release, system, wanted));
     console.out("Installing " + one_line(file) + " on " + url.host + ".\n");
   }

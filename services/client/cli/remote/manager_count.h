@@ -1,5 +1,6 @@
 #pragma once
-// ManagerCount: how far a cluster is from the number of managers that it keeps (decision 0089).
+// ManagerCount: how far a cluster is from the number of managers that it keeps
+// (docs/internals/design/operation.md#laptops).
 
 #include <string>
 

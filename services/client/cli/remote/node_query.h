@@ -1,6 +1,6 @@
 #pragma once
 // Lets `ps`, `stats` and `system df` ask each node of a context for what only that node knows
-// (decision 0051).
+// (docs/internals/design/operation.md#streams).
 
 #include <functional>
 #include <string>

@@ -1,5 +1,6 @@
 #pragma once
-// The files that make a stock Raspberry Pi OS a board of a site (docs/decisions/0074).
+// The files that make a stock Raspberry Pi OS a board of a site
+// (docs/internals/design/boards.md#new-sites).
 
 #include <map>
 #include <string>

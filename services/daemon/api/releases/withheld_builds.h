@@ -1,6 +1,6 @@
 #pragma once
 // A build that a rollback has taken back stays loaded under its name. A deploy withholds it from the
-// services that it does not change otherwise (docs/decisions/0080).
+// services that it does not change otherwise (docs/internals/design/releases.md#deploys).
 
 #include <string>
 #include <vector>

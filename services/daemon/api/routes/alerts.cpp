@@ -1,4 +1,5 @@
-// /edgeswarm/v1/alerts, and the history of problems and of readings (docs/decisions/0068).
+// /edgeswarm/v1/alerts, and the history of problems and of readings
+// (docs/internals/design/operation.md#alerts).
 
 #include "core/alerting/task_failures.h"
 #include "core/base/text.h"

@@ -1,5 +1,5 @@
 // The daemon's side of `edgeswarm backup create` and `edgeswarm restore`
-// (docs/decisions/0056-backup-and-restore.md). The client encrypts and decrypts.
+// (docs/internals/design/volumes.md#restores). The client encrypts and decrypts.
 
 #include "core/model/volume.h"
 #include "core/state/bounds.h"

@@ -1,4 +1,4 @@
-// /edgeswarm/v1/backup/schedule (docs/decisions/0069-scheduled-backups.md).
+// /edgeswarm/v1/backup/schedule (docs/internals/design/volumes.md#backups).
 
 #include <algorithm>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // Resolves names to the digests of loaded images, on this node or on others
-// (docs/decisions/0041-pinned-and-replicated-images.md).
+// (docs/internals/design/images.md#loaded-images).
 
 #include <optional>
 #include <string>

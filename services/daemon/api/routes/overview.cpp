@@ -1,5 +1,5 @@
 // /edgeswarm/v1/overview and /readings: the facts behind `status`, `node stats` and the dashboard.
-// services/shared/status decides what is a problem (docs/decisions/0052).
+// services/shared/status decides what is a problem (docs/internals/design/operation.md#status).
 
 #include "services/daemon/api/routes/overview.h"
 

@@ -1,5 +1,5 @@
-// /edgeswarm/v1/site: the name and the key of the site (docs/decisions/0095). No response has a
-// private key.
+// /edgeswarm/v1/site: the name and the key of the site (docs/internals/design/bundles.md#sealing).
+// No response has a private key.
 
 #include "services/shared/schema/site.h"
 

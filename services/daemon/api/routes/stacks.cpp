@@ -1,5 +1,5 @@
-// The routes for stacks and their releases (docs/decisions/0076). A deploy is one request, and then
-// one stream, however many services it has.
+// The routes for stacks and their releases (docs/internals/design/releases.md#deploys). A deploy is
+// one request, and then one stream, however many services it has.
 
 #include "core/base/amount.h"
 #include "services/daemon/api/access.h"

@@ -1,6 +1,6 @@
 // Finds running tasks by the names that users know, and opens byte streams to them on any node
-// (docs/decisions/0051-streams-to-tasks.md). Neither waits for a leader, because a shell is needed
-// most when the cluster is in trouble.
+// (docs/internals/design/operation.md#streams). Neither waits for a leader, because a shell is
+// needed most when the cluster is in trouble.
 
 #include <algorithm>
 #include <tuple>

@@ -1,4 +1,5 @@
-// /edgeswarm/v1/upgrade: starts and shows the roll-out of a new program (docs/formats/upgrade.md).
+// /edgeswarm/v1/upgrade: starts and shows the roll-out of a new program
+// (docs/internals/formats/upgrade.md).
 
 #include "core/orchestrator/upgrade.h"
 #include "services/daemon/api/call.h"
