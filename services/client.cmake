@@ -21,7 +21,7 @@ client_library(platform platform/linux
   layers/block layers/block_archive layers/block_archive_writer
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor layers/checksum
-  mirrors/archive_changes mirrors/file_archive mirrors/record mirrors/record_reader
+  mirrors/archive_changes mirrors/file_archive mirrors/record mirrors/record_reader mirrors/paged_map mirrors/spill
   os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/message_socket os/open_inside
   os/wall_clock os/write_pacer)
 client_library(shared services/shared

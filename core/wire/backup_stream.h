@@ -104,10 +104,11 @@ struct BackupOrder {
   BackupSpec spec = {};
   std::string passphrase = {};
   std::string api_socket = {};  // its path
+  std::string data_dir = {};    // for the lists of the files of large volumes
 
-  static constexpr auto kFields = field_list(field(1, "Spec", &BackupOrder::spec),
-                                             field(2, "Passphrase", &BackupOrder::passphrase),
-                                             field(3, "Socket", &BackupOrder::api_socket));
+  static constexpr auto kFields = field_list(
+      field(1, "Spec", &BackupOrder::spec), field(2, "Passphrase", &BackupOrder::passphrase),
+      field(3, "Socket", &BackupOrder::api_socket), field(4, "DataDir", &BackupOrder::data_dir));
 };
 
 }  // namespace es::wire

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|placement|pull|releases|status|store|system [COUNT]
+# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|placement|pull|releases|status|store|system|volumes [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -37,6 +37,8 @@
 #   store      commits per second through the API, and their bytes on the disk, compared with etcd,
 #              and with the binary in $ES_OTHER if it is set
 #   system     failed requests while a virtual Raspberry Pi takes one system and undoes three; takes over an hour
+#   volumes    processor time, freeze and memory of passes, backups and exports of COUNT files (default 200000), and of
+#              a second COUNT of MB in large files (default 1000), compared with rsync, restic and tar; 0 skips either
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -48,9 +50,9 @@ case ${1:-} in
     SCENARIO=${SCENARIO:-$root/build/dev/tests/scenario} exec "$here/placement.py" "${@:2}"
     ;;
   system) exec "$root/dev" qemu system ;;
-  card | channel | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
+  card | channel | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store | volumes) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, placement, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, placement, pull, releases, status, store, system or volumes; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
 [[ $1 != card ]] || command -v npm >/dev/null || "$root/dev" setup npm

@@ -7,13 +7,13 @@ import sys
 STOP_FILE_SYSTEM = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], 0), 0x8004587d, struct.pack('I', 2))"
 
 
-def mount_card(board, size_mib=600):
+def mount_card(board, size_mib=600, inodes=None):
     """Restarts the daemon on the board's card, which is made at the first call. A mount lasts until the power is off."""
     board.stop_daemon()
     card = os.path.join(board.directory, "card")
     if not os.path.exists(card):
-        subprocess.run(["mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=0", card, f"{size_mib}M"],
-                       check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=0",
+                        *(("-N", str(inodes)) if inodes else ()), card, f"{size_mib}M"], check=True, stdout=subprocess.DEVNULL)
     board.machine.run("mount", "-o", "loop,noatime", card, board.data_dir)
     board.start_daemon()
 

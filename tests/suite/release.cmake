@@ -134,6 +134,7 @@ set(tier release.features)
 foreach(name network encryption tasks package devices usb_disks lost_disk memory time acceptance)
   es_test(qemu.${name} ${qemu} COMMAND ${dev} qemu ${name})
 endforeach()
+es_test(qemu.large ${qemu} build.x86_64 COMMAND ${dev} qemu large)
 
 set(tier release.image)
 es_test(qemu.slots ${qemu} COMMAND ${dev} qemu slots)

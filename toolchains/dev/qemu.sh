@@ -14,6 +14,7 @@
 #   cross_build  Podman builds a program for boards with both processors, whose manager is on this machine ($EDGESWARM)
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI and zram
+#   large        a board with 512 MB mirrors and saves 500,000 files beside a task; its manager is on this machine ($EDGESWARM)
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   system       that Pi is one of three managers, takes a system with another kernel, and undoes three broken ones
@@ -73,6 +74,12 @@ case $test in
       system=$(board_system "$architecture")
       export "ES_SYSTEM_$(preset_of "$architecture")=$system"
     done
+    ;;
+  large)
+    manager=${EDGESWARM:-build/x86_64/edgeswarm}
+    [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2
+    prepare_guests arm64
+    EDGESWARM=$manager
     ;;
   cross_build)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}

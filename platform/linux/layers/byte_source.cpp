@@ -13,6 +13,17 @@ Result<std::string_view> FilePart::next() {
   return std::string_view(chunk_);
 }
 
+Result<std::string_view> JoinedChunks::next() {
+  constexpr size_t kMinJoinedBytes = 64 << 10;
+  for (joined_.clear(); !has_ended_ && joined_.size() < kMinJoinedBytes;) {
+    ES_TRY(const std::string_view chunk, from_.next());
+    if (joined_.empty() && chunk.size() >= kMinJoinedBytes) return chunk;
+    has_ended_ = chunk.empty();
+    joined_ += chunk;
+  }
+  return std::string_view(joined_);
+}
+
 Result<std::string_view> HashedSource::next() {
   ES_TRY(const std::string_view chunk, from_->next());
   hash_.add(chunk);

@@ -50,6 +50,19 @@ class FilePart final : public ByteSource {
   std::string chunk_;
 };
 
+// Passes on its input in chunks of at least 64 KiB, for a reader to which each chunk costs much. An archive
+// of small files has two for each file.
+class JoinedChunks final : public ByteSource {
+ public:
+  explicit JoinedChunks(ByteSource& from) : from_(from) {}
+  Result<std::string_view> next() override;
+
+ private:
+  ByteSource& from_;
+  std::string joined_;
+  bool has_ended_ = false;
+};
+
 // Passes on its input, and counts and hashes it.
 class HashedSource final : public ByteSource {
  public:

@@ -7,13 +7,14 @@
 
 #include "core/wire/codec.h"
 #include "platform/linux/layers/tar_reader.h"
-#include "platform/linux/mirrors/tree_index.h"
 
 namespace es::mirrors {
 
 namespace {
 
 using layers::TarEntry;
+
+constexpr size_t kDirectoryBytes = 128;  // of memory, beside its path and its attributes
 
 std::string replace_each(std::string text, std::string_view from, std::string_view to) {
   for (size_t at = 0; (at = text.find(from, at)) != text.npos; at += to.size())
@@ -65,17 +66,17 @@ class ChangeReader {
     for (const auto& [name, value] : entry.xattrs)
       change.attributes.xattrs[replace_each(replace_each(name, "%3D", "="), "%25", "%")] = value;
     if (change.type != S_IFDIR) return apply_(change);
-    const size_t bytes = IndexBudget::bytes_of(directories_[path] = wire::encode(change), {});
-    return budget_.take(bytes).ok() ? Status() : finish_directories_before(path);
+    directory_bytes_ += (directories_[path] = wire::encode(change)).size() * 2 + kDirectoryBytes;
+    return directory_bytes_ <= kMaxWaitingDirectoryBytes ? Status()
+                                                         : finish_directories_before(path);
   }
 
   // An archive in any usual order does not return to a directory that is no prefix of `path`.
   Status finish_directories_before(const std::string& path) {
-    budget_ = {};
+    directory_bytes_ = 0;
     for (auto& [directory, attributes] : std::exchange(directories_, {})) {
       if (path.starts_with(directory))
-        ES_CHECK(budget_.take(
-            IndexBudget::bytes_of(directories_[directory] = std::move(attributes), {})));
+        directories_[directory] = std::move(attributes);
       else
         ES_CHECK(apply_(wire::decode<Record>(attributes).value()));
     }
@@ -101,7 +102,7 @@ class ChangeReader {
   const ApplyChange& apply_;
   Labels
       directories_;  // the encoded attributes, by path; they are set when nothing changes any more
-  IndexBudget budget_;
+  size_t directory_bytes_ = 0;
 };
 
 }  // namespace

@@ -15,6 +15,9 @@ namespace es::mirrors {
 constexpr std::array<uint32_t, 7> kFileTypes{S_IFREG, S_IFDIR, S_IFLNK, kHardLink,
                                              S_IFIFO, S_IFCHR, S_IFBLK};
 
+// The attributes of directories wait in this much memory until their files are there.
+constexpr size_t kMaxWaitingDirectoryBytes = 8 << 20;
+
 // As GNU tar writes it in a pax header.
 std::string escaped_xattr_name(const std::string& name);
 

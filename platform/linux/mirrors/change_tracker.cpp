@@ -122,7 +122,8 @@ Status ChangeTracker::open_monitor(int file) {
 // The monitor must run before the file is written back, and is drained after that. Its epoch counts
 // only if it has also held while the sets were read.
 std::optional<ChangeTracker::Changes> ChangeTracker::examine(int file, uint64_t size,
-                                                             const Entry& entry) {
+                                                             const Entry& entry,
+                                                             const Layout& layout) {
   if (size < kMinTrackedFileBytes) return std::nullopt;
   // A new monitor would take all that is still in memory for a change, and have it read twice more.
   if (!monitor_) static_cast<void>(write_back_for_mappings(file).ok());
@@ -136,7 +137,7 @@ std::optional<ChangeTracker::Changes> ChangeTracker::examine(int file, uint64_t 
   }
   Changes changes{*std::move(mappings), {}, monitored.ok() ? monitor_->drain() : 0};
   if (changes.epoch != 0 && changes.epoch == entry.epoch) {
-    changes.ranges = changed_ranges(entry, changes.mappings, size);
+    changes.ranges = changed_ranges(entry, layout, changes.mappings, size);
     changes.is_tracked = monitor_->drain() == changes.epoch;
   }
   if (changes.is_tracked) return changes;
@@ -149,13 +150,13 @@ std::optional<ChangeTracker::Changes> ChangeTracker::examine(int file, uint64_t 
   return changes;
 }
 
-std::vector<Extent> ChangeTracker::changed_ranges(const Entry& entry,
+std::vector<Extent> ChangeTracker::changed_ranges(const Entry& entry, const Layout& layout,
                                                   const std::vector<Mapping>& now,
                                                   uint64_t size) const {
-  std::vector<Extent> ranges = entry.content->unsettled;
+  std::vector<Extent> ranges = layout.unsettled;
   if (const uint64_t end = std::min(size, entry.size); size != entry.size)
     ranges.push_back({end, end + 1});
-  MappingCursor before{entry.content->mappings};
+  MappingCursor before{layout.mappings};
   MappingCursor after{now};
   for (uint64_t at = 0, end = 0; at < size; at = end) {
     end = size;
@@ -175,13 +176,12 @@ std::vector<Extent> ChangeTracker::changed_ranges(const Entry& entry,
 
 // A write with O_DIRECT sets the ctime when it begins, and may end much later. One into a hole or
 // into reserved space shows only in new mappings, which are cheap to get while the epoch holds.
-bool ChangeTracker::was_written(const Entry& entry) const {
+bool ChangeTracker::was_written(const Entry& entry, const Layout& layout) const {
   if (entry.epoch == 0) return false;
   uint64_t mapped_bytes = 0;
-  for (const Mapping& one : entry.content->mappings)
-    mapped_bytes += one.range.end - one.range.begin;
+  for (const Mapping& one : layout.mappings) mapped_bytes += one.range.end - one.range.begin;
   return (mapped_bytes < entry.size && entry.epoch == round_epoch_) ||
-         !changed_ranges(entry, entry.content->mappings, entry.size).empty();
+         !changed_ranges(entry, layout, layout.mappings, entry.size).empty();
 }
 
 void ChangeTracker::begin_round(Duration settling_delay) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "platform/linux/mirrors/tree_index.h"
 #include "platform/linux/mirrors/write_monitor.h"
 
 namespace es::mirrors {
@@ -27,11 +28,11 @@ class ChangeTracker {
     uint64_t epoch = 0;             // for Entry::epoch
     bool is_tracked = false;        // otherwise, `ranges` is the whole file
   };
-  // Writes the file back. `entry` has it as it was read last. Returns nothing for a small file, and
-  // where its mappings are unknown.
-  std::optional<Changes> examine(int file, uint64_t size, const Entry& entry);
+  // Writes the file back. `entry` and `layout` have it as it was read last. Returns nothing for a small
+  // file, and where its mappings are unknown.
+  std::optional<Changes> examine(int file, uint64_t size, const Entry& entry, const Layout& layout);
   // Returns true if the file must be examined, although its ctime is the same.
-  bool was_written(const Entry& entry) const;
+  bool was_written(const Entry& entry, const Layout& layout) const;
 
   void begin_round(Duration settling_delay);
   void end_round();
@@ -43,8 +44,8 @@ class ChangeTracker {
 
  private:
   Status open_monitor(int file);
-  std::vector<Extent> changed_ranges(const Entry& entry, const std::vector<Mapping>& now,
-                                     uint64_t size) const;
+  std::vector<Extent> changed_ranges(const Entry& entry, const Layout& layout,
+                                     const std::vector<Mapping>& now, uint64_t size) const;
 
   std::unique_ptr<WriteMonitor> monitor_;
   uint64_t device_ = 0;

@@ -8,6 +8,7 @@
 #include <climits>
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "platform/linux/mirrors/tree_walk.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -29,93 +30,119 @@ bool is_blank_sector(std::string_view bytes) {
          bytes.find_first_not_of('\xff') == bytes.npos;
 }
 
-// Returns an empty text without paths.
-std::string about_paths(const char* what, std::vector<std::string> paths) {
-  constexpr size_t kMaxNamed = 3;
-  const size_t count = paths.size();
-  paths.resize(std::min(count, kMaxNamed));
+constexpr size_t kMaxNamedPaths = 3;
+constexpr uint64_t kMaxBootScanFiles = 200'000;
+
+// Returns an empty text without paths. `paths` may have only the first few of `count`.
+std::string about_paths(const char* what, std::vector<std::string> paths, size_t count = 0) {
+  count = std::max(count, paths.size());
+  paths.resize(std::min(count, kMaxNamedPaths));
   for (std::string& path : paths) path = "\"" + shortened(path, 60) + "\"";
-  return count == 0
-             ? ""
-             : what + joined_with(paths, ", ") +
-                   (count > kMaxNamed ? " and " + std::to_string(count - kMaxNamed) + " more" : "");
+  if (count == 0) return {};
+  return what + joined_with(paths, ", ") +
+         (count > kMaxNamedPaths ? " and " + std::to_string(count - kMaxNamedPaths) + " more" : "");
 }
 
-Entries directories_of(const Entries& entries) {
-  Entries directories;
-  for (const auto& [path, entry] : entries) {
-    if (entry.type == S_IFDIR) directories[path] = entry;
-    if (!path.empty() && entry.type != S_IFSOCK) ++directories[layers::parent_path(path)].size;
-  }
-  return directories;
+uint64_t count_entries_in(const IndexedFiles& files, const std::string& directory) {
+  uint64_t count = 0;
+  for (const auto& [path, entry] : files.entries().rows(KeyRange::below(directory)))
+    count += entry.type != S_IFSOCK && path.find('/', directory.size() + 1) == path.npos ? 1 : 0;
+  return count;
 }
 
 }  // namespace
 
-BootDirectories scan_directories(const std::string& data_path,
-                                 const os::Cancellation& cancellation) {
+std::shared_ptr<const BootDirectories> scan_directories(const std::string& data_path,
+                                                        const os::Cancellation& cancellation) {
   const auto root = layers::RootedDir::open(data_path);
-  const Result<Entries> found = root.ok() ? scan_tree(*root, {}, cancellation) : root.error();
-  return found.ok() ? std::make_shared<const Entries>(directories_of(*found)) : nullptr;
+  if (!root.ok()) return nullptr;
+  Entries directories(std::make_shared<Spill>(data_path + "/.."));
+  TreeWalk files(*root, directories.spill());
+  for (uint64_t count = 0; count < kMaxBootScanFiles && cancellation.check().ok(); ++count) {
+    const Result<const WalkedFile*> file = files.next();
+    if (!file.ok()) break;
+    if (*file == nullptr) return std::make_shared<const BootDirectories>(std::move(directories));
+    const auto& [path, info] = **file;
+    if (S_ISDIR(info.st_mode)) directories.put(path, entry_of(info));
+    if (path.empty() || S_ISSOCK(info.st_mode)) continue;
+    Entry parent = directories.find(layers::parent_path(path)).value_or(Entry());
+    ++parent.size;
+    directories.put(layers::parent_path(path), parent);
+  }
+  return nullptr;
 }
 
-std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Entries& found,
-                            const Entries* at_boot) {
-  const auto rests_in = [&](const Entries& scan, const std::string& path) {
-    return scan.contains(path) && index.entries.contains(path) &&
-           index.is_at_rest(index.entries.at(path), scan.at(path));
+std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Scan& scan,
+                            const BootDirectories* at_boot) {
+  if (!scan.is_walk) return {};  // an event explains each file that is gone
+  const auto rests_as = [&](const std::string& path, const std::optional<Entry>& seen) {
+    const std::optional<Entry> known = index.files.find(path);
+    return seen && known && index.is_at_rest(*known, *seen);
   };
   // The scan has read the times of a directory before its names, so they are read again.
   const auto rests = [&](const std::string& path) {
-    if (!rests_in(found, path)) return false;
+    if (!rests_as(path, scan.at(path, index))) return false;
     const Result<Node> node = Node::open(root, path);
-    return node.ok() && index.is_at_rest(index.entries.at(path), entry_of(node->info));
+    return node.ok() && rests_as(path, entry_of(node->info));
   };
-  Entries mirrored = at_boot != nullptr ? directories_of(index.entries) : Entries();
+  const auto had_lost_files_at_boot = [&](const std::string& path) {
+    const std::optional<Entry> seen =
+        at_boot != nullptr ? at_boot->entries.find(path) : std::nullopt;
+    return rests_as(path, seen) && seen->size < count_entries_in(index.files, path);
+  };
   std::vector<std::string> lost;
-  for (const auto& [path, entry] : index.entries) {
+  size_t lost_count = 0;
+  std::optional<std::string> parent;
+  bool is_unexplained = false;  // that a file has left `parent`
+  for (const auto& [path, nothing] : scan.gone.rows()) {
+    if (parent != layers::parent_path(path)) {
+      parent = layers::parent_path(path);
+      is_unexplained = rests(*parent) || had_lost_files_at_boot(*parent);
+    }
     // A socket holds no data, and tar leaves it out.
-    if (found.contains(path) || entry.type == S_IFSOCK) continue;
-    const std::string parent = layers::parent_path(path);
-    if (rests(parent) || (at_boot != nullptr && rests_in(*at_boot, parent) &&
-                          at_boot->at(parent).size < mirrored[parent].size))
-      lost.push_back(path);
+    if (!is_unexplained || index.files.find(path).value_or(Entry()).type == S_IFSOCK) continue;
+    if (++lost_count <= kMaxNamedPaths) lost.push_back(path);
   }
-  for (const auto& [path, entry] : found) {
-    if (!index.entries.contains(path) && rests(layers::parent_path(path)) &&
-        index.entries.at(layers::parent_path(path)).inode.number == 0)
+  for (const auto& [path, entry] : scan.found.rows()) {
+    if (index.files.entries().contains(path)) continue;
+    const std::optional<Entry> known = index.files.find(layers::parent_path(path));
+    if (known && known->inode.number == 0 && rests(layers::parent_path(path)))
       index.mirror_fault = about_paths("the mirror's disk had lost ", {path});
   }
-  return about_paths("has lost ", std::move(lost));
+  return about_paths("has lost ", std::move(lost), lost_count);
 }
 
-bool is_copy_of_mirrored(const Entries& mirrored, const Entries& found, const Entries* at_boot,
-                         bool is_on_new_disk) {
-  const auto is_unchanged_in = [&](const Entries& scan, const std::string& path) {
-    return scan.contains(path) && mirrored.contains(path) &&
-           scan.at(path).modified_at == mirrored.at(path).modified_at;
+bool is_copy_of_mirrored(const TreeIndex& mirrored, const Scan& scan,
+                         const BootDirectories* at_boot, bool is_on_new_disk) {
+  const Entries& entries = mirrored.files.entries();
+  const auto is_unchanged = [](const Entry& known, const std::optional<Entry>& seen) {
+    return seen && seen->modified_at == known.modified_at;
   };
   // On the same disk, a user may have put older data there, so only an exact copy counts.
-  if (!is_on_new_disk)
-    return std::ranges::all_of(
-        mirrored, [&](const auto& file) { return is_unchanged_in(found, file.first); });
+  if (!is_on_new_disk) {
+    auto row = entries.rows();
+    while (row && (row->second.type == kHardLink
+                       ? !scan.gone.contains(row->first)
+                       : is_unchanged(row->second, scan.at(row->first, mirrored))))
+      ++row;
+    return !row;
+  }
   // Tasks may have changed any file since the last pass, both before the copy and after it.
-  if (mirrored.size() <= 1 || is_unchanged_in(at_boot != nullptr ? *at_boot : found, ""))
-    return true;
-  if (at_boot != nullptr && at_boot->at("").size == 0) return false;
-  return std::ranges::any_of(mirrored, [&](const auto& file) {
-    return !file.first.empty() && found.contains(file.first);
-  });
+  const std::optional<Entry> top =
+      at_boot != nullptr ? at_boot->entries.find("") : scan.at("", mirrored);
+  if (entries.size() <= 1 || is_unchanged(entries.find("").value_or(Entry()), top)) return true;
+  if (at_boot != nullptr && top.value_or(Entry()).size == 0) return false;
+  return scan.gone.size() < entries.size() - 1;
 }
 
-WallTime settled_time_of(const std::vector<const Entries*>& group) {
+WallTime settled_time_of(const std::vector<const IndexedFiles*>& group) {
   WallTime after_all;
   WallTime first_unsettled{INT64_MAX};
-  for (const Entries* entries : group) {
-    for (const auto& [path, entry] : *entries) {
-      after_all = std::max(after_all, entry.changed_at + Duration{1});
-      if (!entry.is_settled && entry.type != kHardLink)
-        first_unsettled = std::min(first_unsettled, entry.changed_at);
+  for (const IndexedFiles* files : group) {
+    after_all = std::max(after_all, files->latest_change() + Duration{1});
+    for (const auto& [path, nothing] : files->untrusted().rows()) {
+      const Entry entry = files->find(path).value_or(Entry());
+      if (!entry.is_settled) first_unsettled = std::min(first_unsettled, entry.changed_at);
     }
   }
   return std::min(after_all, first_unsettled);

@@ -6,26 +6,32 @@
 #include <string>
 
 #include "platform/linux/mirrors/record.h"
-#include "platform/linux/mirrors/tree_reader.h"
+#include "platform/linux/mirrors/tree_scan.h"
 
 namespace es::mirrors {
 
-// Returns null if the tree cannot be read.
-BootDirectories scan_directories(const std::string& data_path,
-                                 const os::Cancellation& cancellation);
+// The directories of a volume before any task of this daemon could change them. `size` counts the
+// entries in each.
+struct BootDirectories {
+  Entries entries;
+};
+
+// Returns null if the tree cannot be read, or has so many files that tasks would wait too long.
+std::shared_ptr<const BootDirectories> scan_directories(const std::string& data_path,
+                                                        const os::Cancellation& cancellation);
 
 // For the sender. Describes the files that have vanished from directories at rest; empty: none has.
 // One that the mirror lacks in such a directory is noted in the index. `at_boot` may be null.
-std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Entries& found,
-                            const Entries* at_boot);
+std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Scan& scan,
+                            const BootDirectories* at_boot);
 
 // For the sender, if the directory of a volume is not the one that was mirrored. Returns true if it
 // is a copy of that. `is_on_new_disk`: the directory of all volumes is new, too. `at_boot` may be null.
-bool is_copy_of_mirrored(const Entries& mirrored, const Entries& found, const Entries* at_boot,
-                         bool is_on_new_disk);
+bool is_copy_of_mirrored(const TreeIndex& mirrored, const Scan& scan,
+                         const BootDirectories* at_boot, bool is_on_new_disk);
 
-// Returns Stamp::settled_before for the mirrors with these entries.
-WallTime settled_time_of(const std::vector<const Entries*>& group);
+// Returns Stamp::settled_before for the mirrors with these files.
+WallTime settled_time_of(const std::vector<const IndexedFiles*>& group);
 
 // Returns a kConflict whose message follows "the owner's disk". See MirrorDamage::is_proven.
 inline Error damage_error(std::string description, bool is_proven) {

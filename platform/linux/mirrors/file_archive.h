@@ -6,8 +6,8 @@
 #include <set>
 
 #include "platform/linux/layers/tar_writer.h"
+#include "platform/linux/mirrors/blocks.h"
 #include "platform/linux/mirrors/record.h"
-#include "platform/linux/mirrors/tree_index.h"
 
 namespace es::mirrors {
 

@@ -8,9 +8,17 @@
 
 namespace es::mirrors {
 
-// Errors: those of `send`.
-Status send_entries(const Entries& entries, const RecordSink& send);
-// Does not trust the records. Errors: those of `receive`; kCorrupt; kLimit.
-Result<Entries> receive_entries(const std::function<Result<Record>()>& receive);
+using RecordSource = std::function<Result<Record>()>;
+
+// `has_identities`: with the inodes, and the ctimes that are trusted. Errors: those of `send` and the spill.
+Status send_entries(const TreeIndex& index, const RecordSink& send, bool has_identities = false);
+
+// The two functions do not trust the records. Errors: those of `receive` and the spill; kCorrupt.
+
+// Adds the entries to an empty index. Their inodes are kept only with a `device`, which they then get.
+Status receive_entries(const RecordSource& receive, TreeIndex& index,
+                       std::optional<uint64_t> device = {});
+// For a file with Entry::is_assumed: takes its size and its blocks from an index that has at most this file.
+Status receive_blocks(const RecordSource& receive, const std::string& path, TreeIndex& index);
 
 }  // namespace es::mirrors

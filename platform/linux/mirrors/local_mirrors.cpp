@@ -386,13 +386,14 @@ void LocalMirrors::start_change(const ports::MirrorChange& change) {
       job.post(reread(mirrors));
       return status;
     }
-    return ports_.volumes.change([&](const volumes::VolumeStore& store) {
+    ES_CHECK(ports_.volumes.change([&](const volumes::VolumeStore& store) {
       status = apply_change(store, mirror, change);
       // A copy is reported in its new form before it vanishes in the old one.
       if (change.kind != Kind::kDemote) ports_.volumes.rescan();
       if (has_mirror) job.post(reread(mirrors));
       return status;
-    });
+    }));
+    return change.kind == Kind::kDiscard ? ports_.volumes.empty_trash() : Status();
   };
   jobs_.start(work, [this, change, claim](const Status& status) {
     if (!status.ok()) {

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -33,6 +34,7 @@ class LocalMirrors final : public ports::Mirrors {
   struct Hold {
     std::string data_path;
     std::shared_ptr<const TreeIndex> owner_index;  // may be null without `since`
+    std::mutex index_mutex = {};                   // even a lookup moves the pages of an index
     std::atomic<bool> is_broken = false;  // the mirror was promoted or removed all the same
   };
   // Returns null unless the mirror of `volume` is idle, and has the data of `since` or later, with

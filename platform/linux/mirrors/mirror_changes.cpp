@@ -82,7 +82,7 @@ Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mi
   ES_CHECK(check_volume_name(change.name));
   if (change.kind == Kind::kReplace) return store.replace(change.replacements);
   if (change.kind == Kind::kDiscard) {
-    ES_CHECK(store.remove(change.name));
+    ES_CHECK(store.discard(change.name));
     return {};
   }
   if (change.kind == Kind::kRecord)

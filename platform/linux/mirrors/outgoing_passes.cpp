@@ -3,6 +3,7 @@
 #include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/mirror_changes.h"
+#include "platform/linux/mirrors/pass_sender.h"
 #include "platform/linux/os/process.h"
 
 namespace es::mirrors {
@@ -30,7 +31,6 @@ struct OutgoingPasses::Pass {
   Instant started_at;
   Instant sends_index_until;
   Instant ended_at = kNever;
-  size_t index_bytes = 0;  // after its end
 };
 
 // The writers of a volume that moves.
@@ -201,19 +201,13 @@ void OutgoingPasses::end(Pass& pass, const Status& status) {
     if (listener_ != nullptr) listener_->pass_found(request.mirror, pass.findings);
   }
   if (pass.index.generation.empty() || (status.ok() && !request.move.empty())) pass.index = {};
-  pass.index_bytes = IndexBudget(pass.index.entries).bytes();
 }
 
-// All indexes together get the memory that a single one may have.
 void OutgoingPasses::drop_unused_indexes() {
-  IndexBudget budget;
   std::erase_if(passes_, [&](const auto& one) {
     const Pass& pass = *one.second;
-    if (pass.ended_at == kNever) return false;
-    if (pass.index_bytes == 0 || os::steady_now() - pass.ended_at >= kIndexTtl) return true;
-    if (budget.take(pass.index_bytes).ok()) return false;
-    budget.give_back(pass.index_bytes);
-    return true;
+    return pass.ended_at != kNever &&
+           (pass.index.generation.empty() || os::steady_now() - pass.ended_at >= kIndexTtl);
   });
   if (!passes_.empty()) expiry_timer_.after(kIndexTtl);
   os::release_free_memory();

@@ -9,13 +9,15 @@
 
 #include "core/base/log.h"
 #include "core/ports/mirrors.h"
-#include "platform/linux/mirrors/pass_sender.h"
-#include "platform/linux/mirrors/tree_index.h"
+#include "platform/linux/mirrors/mirror_directory.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/volumes/freezer.h"
 #include "platform/linux/volumes/local_volumes.h"
 
 namespace es::mirrors {
+
+struct BootDirectories;
+struct TreeIndex;
 
 // All of them outlive their user.
 struct MirrorPorts {
@@ -53,7 +55,7 @@ class OutgoingPasses {
   ports::Mirrors::Listener* const& listener_;
   std::map<VolumeMirrorId, std::shared_ptr<Pass>> passes_;  // also the last one that has ended
   // By volume, until its first pass has succeeded. Only the queue of the volumes uses it.
-  std::map<std::string, BootDirectories> at_boot_;
+  std::map<std::string, std::shared_ptr<const BootDirectories>> at_boot_;
   loop::Timer expiry_timer_;
   loop::Jobs jobs_;  // last: its threads end first
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/mirrors/change_log.h"
@@ -17,6 +18,7 @@
 #include "platform/linux/mirrors/tree_writer.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -112,6 +114,7 @@ class PassReceiver {
       case Record::kBarrier:
         return sync();
       case Record::kSync:
+        ES_CHECK(check_room(mirror, record));
         ES_CHECK(finish_round());
         return stream_.send({.kind = Record::kDone});
       case Record::kDamage:
@@ -120,9 +123,10 @@ class PassReceiver {
       case Record::kCompare:
         return compare(mirror, record);
       case Record::kSendIndex:
-        return send_index(mirror);
+        return record.path.empty() ? send_index(mirror, record.stamp.settled_before)
+                                   : send_blocks(mirror, record.path);
       case Record::kOwnerIndex:
-        return receive_owner_index(mirror.offered);
+        return receive_owner_index(mirror);
       case Record::kMergeRecord:
         return add_to_merge_record(mirror, record.data);
       case Record::kDigest:
@@ -169,19 +173,54 @@ class PassReceiver {
     return {};
   }
 
-  Status send_index(const ReceivingMirror& mirror) {
-    TreeIndex index;
-    index.key = mirror.offered.key;
-    ES_CHECK(TreeDiffer(mirror.root, index, nullptr, cancellation_).run(true));
-    if (!index.unreadable.empty()) is_sound_ = false;
-    return send_entries(index.entries, [this](const Record& one) { return stream_.send(one); });
+  static Status check_room(const ReceivingMirror& mirror, const Record& need) {
+    if (need.length == 0 && need.offset == 0) return {};
+    const Status room = os::check_room(os::disk_space(mirror.root.descriptor()), need.length,
+                                       std::min<uint64_t>(need.offset, INT64_MAX));
+    if (room.ok()) return {};
+    return prefixed("the copy needs " + human_size(need.length) + " for " +
+                        std::to_string(need.offset) + " files, but ",
+                    room.error());
   }
 
-  Status receive_owner_index(const OfferedVolume& offered) {
-    const auto& index = result_.owner_indexes[offered.mirror] = std::make_shared<TreeIndex>();
-    index->key = offered.key;
-    ES_TRY(index->entries, receive_entries([this] { return stream_.receive(); }));
-    return {};
+  static TreeIndex new_index(const ReceivingMirror& mirror) {
+    return TreeIndex::with_key(mirror.offered.key, mirror.directory.path());
+  }
+
+  Status send_own(const TreeIndex& index) {
+    if (!index.unreadable.empty()) is_sound_ = false;
+    return send_entries(index, [this](const Record& one) { return stream_.send(one); });
+  }
+
+  // `assumed_before`: see Record::kSendIndex; 0: each file is read.
+  Status send_index(const ReceivingMirror& mirror, WallTime assumed_before) {
+    TreeIndex index = new_index(mirror);
+    TreeDiffer differ(mirror.root, index, nullptr, cancellation_);
+    differ.assumes = [&, count = uint64_t{0}, bytes = uint64_t{0}](const Entry& file) mutable {
+      return assumed_before.ns != 0 && file.modified_at < assumed_before &&
+             index.is_large(++count, bytes += file.size);
+    };
+    ES_CHECK(differ.run(true));
+    return send_own(index);
+  }
+
+  Status send_blocks(const ReceivingMirror& mirror, const std::string& path) {
+    if (!is_clean_path(path)) return invalid("a request for an index is malformed");
+    ES_TRY(const Node node, Node::open(mirror.root, path));
+    ES_TRY(const os::FileHandle file, node.reopen(O_RDONLY));
+    TreeIndex index = new_index(mirror);
+    const RecordSink none;
+    DiffRound round{index, none, cancellation_, true};
+    Entry entry{{.type = S_IFREG}};
+    ES_CHECK(update_content(round, {path, file.get(), entry_of(node.info).size}, entry));
+    index.files.put(path, entry);
+    return send_own(index);
+  }
+
+  Status receive_owner_index(const ReceivingMirror& mirror) {
+    const auto& index = result_.owner_indexes[mirror.offered.mirror] =
+        std::make_shared<TreeIndex>(new_index(mirror));
+    return receive_entries([this] { return stream_.receive(); }, *index);
   }
 
   static Status add_to_merge_record(ReceivingMirror& mirror, const std::string& part) {

@@ -3,9 +3,10 @@
 // sender.
 
 #include "platform/linux/mirrors/mirror_group.h"
-#include "platform/linux/mirrors/tree_index.h"
 
 namespace es::mirrors {
+
+struct TreeIndex;
 
 struct ReceivedPass {
   CopyTime copied_at;  // newer than that on the disk, if nothing has changed

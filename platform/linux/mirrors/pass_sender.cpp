@@ -2,14 +2,17 @@
 
 #include <deque>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
+#include "platform/linux/mirrors/change_tracker.h"
 #include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/hello.h"
 #include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_stream.h"
 #include "platform/linux/mirrors/tree_digest.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/volumes/volume_store.h"
 
@@ -21,6 +24,11 @@ constexpr size_t kMaxReasonBytes = 400;
 constexpr size_t kMaxGenerationBytes = 64;
 // This much of a last round waits in memory until the tasks run again.
 constexpr size_t kMaxHeldBytes = 4 << 20;
+// After a restart, a file that was modified within this time before the last pass is compared first.
+constexpr Duration kRecentChangeTime = hours(1);
+// Beside a large volume: the paths of the older files that were open for writing, each with a zero byte.
+constexpr const char* kOpenPathsFile = "/open-files";
+constexpr size_t kMaxOpenPathsBytes = 8 << 20;
 
 Error malformed_reply() { return corrupt("the receiving node has sent a malformed reply"); }
 
@@ -40,7 +48,7 @@ class SenderStream {
   Status send_held() {
     held_bytes_ = 0;
     for (Record& record : std::exchange(held_, {})) {
-      compress(record);
+      compressor_.compress(record);
       ES_CHECK(send(record));
     }
     return {};
@@ -85,6 +93,7 @@ class SenderStream {
   }
 
   RecordStream stream_;
+  Compressor compressor_;
   std::vector<Record> held_;
   size_t held_bytes_ = 0;
 };
@@ -102,6 +111,7 @@ class VolumeSender {
 
   Result<OfferedVolume> offer() {
     ES_TRY(origin_, source_.origin());
+    index_.spill->set_directory(source_.data_path + "/..");
     ES_TRY(root_, layers::RootedDir::open(source_.data_path));
     if (wire::encode(origin_).size() > kMaxOriginBytes)
       return over_limit("its labels are too large");
@@ -122,6 +132,7 @@ class VolumeSender {
   // Makes the index that of the mirror, and returns the differ for the rounds. `settled_before` is as
   // in Stamp. `has_gone_back`: the group has an older stamp than its node had confirmed.
   Result<TreeDiffer*> begin(WallTime settled_before, bool has_gone_back) {
+    ES_CHECK(index_.spill->status());
     if (is_complete() && mirror_.generation == index_.generation) {
       ES_CHECK(compare());
     } else {
@@ -133,14 +144,15 @@ class VolumeSender {
     if (has_stamp() && volumes::read_stamp(source_.directory) < mirror_.stamp.number)
       return report_damage(disk_fault_text(DiskFault::kLostWrites));
     if (has_stamp()) ES_CHECK(send_merge_record());
-    if (is_complete()) before_.emplace(index_.generation, index_.entries);
+    if (is_complete()) before_.emplace(index_.generation, index_.files);
     const auto sink = [this](Record change) {
       return stream_.send_change(addressed(std::move(change)), differ_->is_last());
     };
     differ_.emplace(*root_, index_, sink, cancellation_, source_.settling_delay);
-    differ_->check_scan = [this, is_first = true](const Entries& found) mutable {
-      return std::exchange(is_first, false) && is_complete() ? check_first_scan(found) : Status();
+    differ_->check_scan = [this, is_first = true](const Scan& scan) mutable {
+      return std::exchange(is_first, false) && is_complete() ? check_first_scan(scan) : Status();
     };
+    differ_->fetch_blocks = [this](const std::string& path) { return fetch_blocks(path); };
     return &*differ_;
   }
 
@@ -152,9 +164,11 @@ class VolumeSender {
       return conflict("the directory of the volume was replaced during the copy");
     if (index_.generation.empty() || mirror_.digest.empty())
       ES_CHECK(send({.kind = Record::kDigest, .data = tree_digest(index_)}));
+    ES_CHECK(index_.spill->status());
+    if (has_stamp()) note_open_paths();
     if (!source_.sends_index) return {};
     ES_CHECK(send({.kind = Record::kOwnerIndex}));
-    return send_entries(index_.entries, [this](const Record& one) { return send(one); });
+    return send_entries(index_, [this](const Record& one) { return send(one); });
   }
 
   void set_committed(const std::string& generation, const Stamp& stamp) {
@@ -165,8 +179,11 @@ class VolumeSender {
 
   // Call this last, also after an error.
   SentPass end() {
-    if (!has_committed_ && before_)
-      std::tie(index_.generation, index_.entries) = std::move(*before_);
+    if (!has_committed_ && before_) {
+      std::tie(index_.generation, index_.files) = std::move(*before_);
+      index_.needs_walk = true;
+    }
+    if (!index_.spill->status().ok()) index_.generation.clear();
     sent_.full_read_reason = index_.tracker->end_pass(has_committed_);
     sent_.sent_bytes = stream_.sent_bytes();
     if (has_committed_ && std::exchange(index_.comparison.has_ended, false)) {
@@ -196,12 +213,12 @@ class VolumeSender {
            old.volume.created_at == origin_.volume.created_at;
   }
 
-  Status check_first_scan(const Entries& found) {
-    const Entries* const at_boot = source_.at_boot.get();
+  Status check_first_scan(const Scan& scan) {
+    const BootDirectories* const at_boot = source_.at_boot.get();
     const bool is_on_new_disk = mirror_.origin.store_born_at != origin_.store_born_at;
-    if (must_be_copy() && !is_copy_of_mirrored(index_.entries, found, at_boot, is_on_new_disk))
+    if (must_be_copy() && !is_copy_of_mirrored(index_, scan, at_boot, is_on_new_disk))
       return report_damage("shows that the directory of the data was replaced");
-    const std::string lost = find_lost_files(*root_, index_, found, at_boot);
+    const std::string lost = find_lost_files(*root_, index_, scan, at_boot);
     return lost.empty() ? Status() : report_damage(lost, index_.mirror_fault.empty());
   }
 
@@ -218,6 +235,7 @@ class VolumeSender {
 
   // The receiver answers with an error, and keeps the mirrors as they are.
   Error report_damage(const std::string& damage, bool is_proven = false) {
+    if (!index_.spill->status().ok()) return index_.spill->status().error();  // it proves nothing
     const auto reply = stream_.ask(
         addressed({.kind = Record::kDamage, .type = is_proven ? 1u : 0u, .data = damage}));
     return reply.ok() ? malformed_reply() : reply.error();
@@ -236,12 +254,19 @@ class VolumeSender {
     const Instant now = os::steady_now();
     if (source_.comparison_time == Duration()) return {};
     if (state.number != source_.comparison || now >= state.due ||
-        index_.receiver != greeting_.offset)
-      state = {now + kComparisonInterval, source_.comparison, ComparisonCursor()};
+        index_.receiver != greeting_.offset) {
+      // That of a large volume may take longer than the interval, and must still reach its end.
+      const bool is_requested =
+          state.number != source_.comparison || index_.receiver != greeting_.offset;
+      state = {now + kComparisonInterval, source_.comparison,
+               is_requested ? ComparisonCursor() : state.cursor.value_or(ComparisonCursor())};
+      index_.needs_walk = true;  // a file that the card has lost has no event
+    }
     if (!state.cursor) return {};
     const ComparedMirror mirror{
         [this](const Record& record) { return send(record); },
-        [this] { return stream_.ask(addressed({.kind = Record::kCompare})); }};
+        [this] { return stream_.ask(addressed({.kind = Record::kCompare})); },
+        [this](const std::string& path) { return fetch_blocks(path); }};
     const ComparisonCursor begun_at = *state.cursor;
     const Result<std::string> damage =
         compare_part(*root_, index_, mirror, now + source_.comparison_time, cancellation_);
@@ -255,17 +280,55 @@ class VolumeSender {
     return receive_index({});
   }
 
-  // Both nodes then read everything, which is a comparison, too.
+  // Both nodes then read everything, which is a comparison, too. For a large volume, that takes hours. So
+  // the files that a power cut cannot have caught in a write wait for a comparison beside the passes.
   Status receive_index(WallTime settled_before) {
-    index_.generation.clear();
-    index_.entries.clear();
-    ES_CHECK(send({.kind = Record::kSendIndex}));
-    ES_TRY(index_.entries, receive_entries([this] { return stream_.receive(); }));
+    index_.clear_files();
+    Result<std::string> open_paths = has_stamp() ? read_open_paths() : not_found("");
+    Record request{.kind = Record::kSendIndex};
+    if (open_paths.ok() && is_complete() && settled_before.ns > 0)
+      request.stamp.settled_before = settled_before + Duration{-kRecentChangeTime.ns};
+    ES_CHECK(send(request));
+    ES_CHECK(receive_entries([this] { return stream_.receive(); }, index_));
+    const std::string listed = std::move(open_paths).value_or("");
+    for (const std::string_view path : split_nonempty(listed, '\0'))
+      index_.open_paths.emplace(path);
     index_.generation = mirror_.generation;
     index_.settled_before = settled_before;
     index_.has_new_ctimes = must_be_copy();
-    index_.comparison = {os::steady_now() + kComparisonInterval, source_.comparison, {}, true};
+    index_.comparison = {os::steady_now() + kComparisonInterval, source_.comparison};
+    if (index_.files.has_assumed()) index_.comparison.cursor.emplace();
+    index_.comparison.has_ended = !index_.comparison.cursor;
     return {};
+  }
+
+  Status fetch_blocks(const std::string& path) {
+    ES_CHECK(send({.kind = Record::kSendIndex, .path = path}));
+    return receive_blocks([this] { return stream_.receive(); }, path, index_);
+  }
+
+  Result<std::string> read_open_paths() const {
+    return os::read_file(source_.directory + kOpenPathsFile, kMaxOpenPathsBytes);
+  }
+
+  // The file is written only if it lacks a path. Without it, all files are compared first.
+  void note_open_paths() const {
+    const std::string path = source_.directory + kOpenPathsFile;
+    const Result<std::string> stored = read_open_paths();
+    std::set<std::string_view> known;
+    if (stored.ok())
+      std::ranges::copy(split_nonempty(*stored, '\0'), std::inserter(known, known.end()));
+    std::string text;
+    bool is_current = stored.ok();
+    for (const std::string& open : index_.open_paths) {
+      const std::optional<Entry> entry = index_.files.find(open);
+      if (!entry || entry->modified_at + kRecentChangeTime / 2 > index_.files.latest_change())
+        continue;
+      text += open + '\0';
+      is_current = is_current && known.contains(open);
+    }
+    if (!index_.events || (!is_current && !os::write_file_atomically(path, text, 0600).ok()))
+      static_cast<void>(!stored.ok() || os::remove_file(path).ok());
   }
 
   SenderStream& stream_;
@@ -278,8 +341,8 @@ class VolumeSender {
   Record greeting_;  // of the receiver
   MirrorState mirror_;
   std::optional<TreeDiffer> differ_;
-  // The generation and the entries before the first round, if the mirror is complete.
-  std::optional<std::pair<std::string, Entries>> before_;
+  // The generation and the files before the first round, if the mirror is complete.
+  std::optional<std::pair<std::string, IndexedFiles>> before_;
   SentPass sent_;
   bool has_committed_ = false;
 };
@@ -305,11 +368,11 @@ Stamp advance_stamp(const std::deque<VolumeSender>& senders) {
   const VolumeSender& first = senders.front();
   const std::string& directory = first.source().directory;
   Stamp old = first.mirror().stamp;
-  std::vector<const Entries*> entries;
+  std::vector<const IndexedFiles*> files;
   bool is_unchanged = true;
   for (const VolumeSender& member : senders) {
     const PassSource& source = member.source();
-    entries.push_back(&source.index.entries);
+    files.push_back(&source.index.files);
     old.settled_before = std::min(old.settled_before, member.mirror().stamp.settled_before);
     is_unchanged = is_unchanged && !source.index.generation.empty() &&
                    !member.has_new_directory() && shares_stamp(member, first);
@@ -317,7 +380,7 @@ Stamp advance_stamp(const std::deque<VolumeSender>& senders) {
     if (&member != &first && volumes::read_stamp(source.directory) == 0)
       static_cast<void>(volumes::write_stamp(source.directory, 1).ok());
   }
-  const Stamp next{volumes::read_stamp(directory) + 1, settled_time_of(entries)};
+  const Stamp next{volumes::read_stamp(directory) + 1, settled_time_of(files)};
   if (is_unchanged && next.settled_before <= settled_before_of(first, first)) return old;
   // That files have come to rest is noted only here, so a pass without changes leaves the mirrors alone.
   if (is_unchanged && next.number == old.number + 1) {
@@ -326,6 +389,18 @@ Stamp advance_stamp(const std::deque<VolumeSender>& senders) {
   }
   old.settled_before = std::min(old.settled_before, next.settled_before);
   return volumes::write_stamp(directory, next.number).ok() ? next : old;
+}
+
+// A first copy that cannot fit ends before it has written anything.
+Status check_room(SenderStream& stream, const std::vector<TreeDiffer*>& differs) {
+  Record request{.kind = Record::kSync};
+  for (TreeDiffer* differ : differs) {
+    ES_TRY(const Scan* const scan, differ->prepare());
+    request.length += scan->new_bytes;
+    request.offset += scan->new_files;
+  }
+  ES_CHECK(stream.ask(request));
+  return {};
 }
 
 Status send_group(SenderStream& stream, std::deque<VolumeSender>& senders, Writers& writers) {
@@ -346,9 +421,9 @@ Status send_group(SenderStream& stream, std::deque<VolumeSender>& senders, Write
     ES_CHECK(stream.ask({.kind = Record::kSync}));
     return {};
   };
-  ES_TRY(
-      const Instant copied_at,
-      run_rounds(differs, sync, std::ranges::all_of(senders, &VolumeSender::is_complete), writers));
+  const bool is_complete = std::ranges::all_of(senders, &VolumeSender::is_complete);
+  if (!is_complete) ES_CHECK(check_room(stream, differs));
+  ES_TRY(const Instant copied_at, run_rounds(differs, sync, is_complete, writers));
   ES_CHECK(stream.send_held());
   for (VolumeSender& member : senders) ES_CHECK(member.finish(copied_at));
   const Stamp stamp = first.has_stamp() ? advance_stamp(senders) : Stamp();

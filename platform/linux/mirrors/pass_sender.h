@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "core/model/volume_mirror.h"
+#include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/mirror_directory.h"
 #include "platform/linux/mirrors/rounds.h"
 
@@ -21,7 +22,7 @@ struct PassSource {
   uint64_t comparison = 0;
   VolumeMirrorId mirror = {};
   std::string directory = {};  // of the volume, for its stamp; empty: it has none
-  BootDirectories at_boot = {};
+  std::shared_ptr<const BootDirectories> at_boot = {};
   bool sends_index = false;  // for an export
 };
 

@@ -22,11 +22,15 @@ std::string frame(const Record& record) {
   return framed += bytes;
 }
 
-void compress(Record& record) {
+void Compressor::Free::operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
+
+void Compressor::compress(Record& record) {
   if (record.kind != Record::kWrite) return;
+  if (!context_) context_.reset(ZSTD_createCCtx());
+  if (!context_) return;
   std::string packed(record.data.size() - 1, '\0');
-  const size_t size =
-      ZSTD_compress(packed.data(), packed.size(), record.data.data(), record.data.size(), 1);
+  const size_t size = ZSTD_compressCCtx(context_.get(), packed.data(), packed.size(),
+                                        record.data.data(), record.data.size(), 1);
   if (ZSTD_isError(size)) return;
   packed.resize(size);
   record.data = std::move(packed);

@@ -5,12 +5,15 @@
 #include <cstdint>
 #include <ctime>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "core/base/fields.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/meta.h"
+
+struct ZSTD_CCtx_s;
 
 namespace es::mirrors {
 
@@ -59,7 +62,8 @@ struct Record {
     kSetAttributes = 7,  // removes the extended attributes that are not listed
     // The changes between two barriers can be applied again after a crash.
     kBarrier = 8,
-    kSync = 9,  // a barrier that is answered with kDone
+    // A barrier that is answered with kDone, if the disk has room for `length` bytes in `offset` files.
+    kSync = 9,
     kHello = 10,
     kIndexEntry = 11,
     kIndexBlocks = 12,
@@ -69,16 +73,19 @@ struct Record {
     // The file should have `type`, the size `length`, and the blocks in `data`. Without a type, it is
     // answered with kDone and the first path that has differed.
     kCompare = 16,
-    kSendIndex = 17,  // answered with the mirror's index
+    // Answered with the mirror's index, or with that of the file `path`. In a large mirror, a file that
+    // was modified before `stamp.settled_before` may be assumed.
+    kSendIndex = 17,
     kDamage = 18,  // the mirrors must be kept; `data` says why, and `type` is 1 if that is proven
     kOwnerIndex = 20,   // the sender's index follows, for an export
     kMergeRecord = 21,  // `data` is the next part of the volume's volumes::kMergeRecordFile
     kDigest = 22,       // `data` is the tree_digest() of the volume after this pass
     // Only in a snapshot (docs/internals/formats/backup.md).
     kSnapshotVolume = 30,  // the next records are about the volume `path`
-    kArchive = 31,         // that volume follows as a tar archive, and not as changes
+    kArchive = 31,         // in earlier files: that volume follows as a tar archive
     kArchiveData = 32,     // `data` is the next part of the archive; an empty one is the last
-    kSnapshotIndex = 33,   // the index of the volume `path` follows; `data` is its key
+    kSnapshotIndex =
+        33,  // the index of the volume `path` follows, with the key `data`, of the boot `offset`
   };
 
   uint32_t kind = 0;
@@ -93,16 +100,20 @@ struct Record {
   bool is_unexplained = false;
   Stamp stamp = {};     // in kCommit
   uint32_t volume = 0;  // in a pass: the index of the volume in its Hello
+  // In kIndexEntry: these two as in Entry, the time only if it is trusted.
+  bool is_assumed = false;
+  WallTime changed_at = {};
 
   bool is_change() const { return kind >= kRename && kind <= kSetAttributes; }
 
-  static constexpr auto kFields =
-      field_list(field(1, "Kind", &Record::kind), field(2, "Path", &Record::path),
-                 field(3, "Target", &Record::target), field(4, "Type", &Record::type),
-                 field(5, "Offset", &Record::offset), field(6, "Length", &Record::length),
-                 field(7, "Data", &Record::data), field(8, "Attributes", &Record::attributes),
-                 field(9, "Unexplained", &Record::is_unexplained),
-                 field(10, "Stamp", &Record::stamp), field(11, "Volume", &Record::volume));
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Record::kind), field(2, "Path", &Record::path),
+      field(3, "Target", &Record::target), field(4, "Type", &Record::type),
+      field(5, "Offset", &Record::offset), field(6, "Length", &Record::length),
+      field(7, "Data", &Record::data), field(8, "Attributes", &Record::attributes),
+      field(9, "Unexplained", &Record::is_unexplained), field(10, "Stamp", &Record::stamp),
+      field(11, "Volume", &Record::volume), field(12, "Assumed", &Record::is_assumed),
+      field(13, "ChangedAt", &Record::changed_at));
 };
 
 using RecordSink = std::function<Status(Record)>;
@@ -110,8 +121,19 @@ using RecordSink = std::function<Status(Record)>;
 // Returns the record with its length in front.
 std::string frame(const Record& record);
 
-// Compresses the data of a kWrite, if that makes it shorter.
-void compress(Record& record);
+// Keeps its tables between records, because to make them takes longer than a small file does.
+class Compressor {
+ public:
+  // Compresses the data of a kWrite, if that makes it shorter.
+  void compress(Record& record);
+
+ private:
+  struct Free {
+    void operator()(ZSTD_CCtx_s* context) const;
+  };
+  std::unique_ptr<ZSTD_CCtx_s, Free> context_;
+};
+
 // True if an untrusted path has the form of Record::path.
 bool is_clean_path(const std::string& path);
 // Checks an untrusted change without looking at any tree, and undoes compress(). Errors: kInvalid.

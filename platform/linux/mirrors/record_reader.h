@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "platform/linux/layers/byte_source.h"
+#include "platform/linux/mirrors/blocks.h"
 #include "platform/linux/mirrors/record.h"
-#include "platform/linux/mirrors/tree_index.h"
 
 namespace es::mirrors {
 

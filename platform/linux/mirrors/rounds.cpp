@@ -13,11 +13,11 @@ constexpr int kMaxRounds = 400;
 constexpr int kMaxRestarts = 2;
 constexpr Duration kShortRoundOfMove = seconds(1);
 
-Result<TreeDiffer::Round> run_each(const std::vector<TreeDiffer*>& differs, bool is_last,
-                                   Instant deadline = kNever) {
-  TreeDiffer::Round all;
+Result<RoundResult> run_each(const std::vector<TreeDiffer*>& differs, bool is_last,
+                             Instant deadline = kNever) {
+  RoundResult all;
   for (TreeDiffer* differ : differs) {
-    ES_TRY(const TreeDiffer::Round one, differ->run(is_last, deadline));
+    ES_TRY(const RoundResult one, differ->run(is_last, deadline));
     all = {all.has_changes || one.has_changes, all.is_whole && one.is_whole,
            all.paused + one.paused};
   }
@@ -27,7 +27,7 @@ Result<TreeDiffer::Round> run_each(const std::vector<TreeDiffer*>& differs, bool
 Result<Instant> run_last_round(const std::vector<TreeDiffer*>& differs, Instant deadline,
                                Writers& writers) {
   const Instant begun = os::steady_now();
-  const Result<TreeDiffer::Round> round = run_each(differs, true, deadline);
+  const Result<RoundResult> round = run_each(differs, true, deadline);
   const Status resumed = writers.resume();
   if (!round.ok() && round.error().code == Errc::kTimeout)
     return freeze_too_short(writers.pause_limit());
@@ -58,7 +58,7 @@ Result<Instant> run_rounds(const std::vector<TreeDiffer*>& differs,
     const Instant begun = os::steady_now();
     Duration paused;
     if (number <= kMaxRounds) {
-      ES_TRY(const TreeDiffer::Round round, run_each(differs, false));
+      ES_TRY(const RoundResult round, run_each(differs, false));
       paused = round.paused;
       // Each file was still as in the copy after the round had begun.
       is_consistent = is_consistent && !round.has_changes && round.is_whole;

@@ -7,72 +7,50 @@
 #include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_reader.h"
 #include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/os/block_device.h"
 
 namespace es::mirrors {
 
 namespace {
 
-// An unused volume above this is archived. The margin is for what the estimate leaves out.
-constexpr uint64_t kMaxEstimatedIndexBytes = kMaxIndexBytes / 10 * 9;
-
-uint64_t count_blocks(const layers::RootedDir& root, const std::string& path, uint64_t size) {
-  const auto blocks_in = [](uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes; };
-  if (size < kMinTrackedFileBytes) return blocks_in(size);
-  const Result<Node> node = Node::open(root, path);
-  const Result<os::FileHandle> file = node.ok() ? node->reopen(O_RDONLY) : node.error();
-  uint64_t count = 0;
-  for (Extent data; file.ok() && data.end < size;) {
-    data = next_extent(file->get(), data.end, size).value_or({data.end, size});
-    count += blocks_in(data.end - data.begin);
-  }
-  return count;
-}
-
-Result<uint64_t> estimate_index_bytes(const layers::RootedDir& root,
-                                      const os::Cancellation& cancellation) {
-  const Result<Entries> entries = scan_tree(root, {}, cancellation);
-  if (!entries.ok() && entries.error().code == Errc::kLimit) return uint64_t{UINT64_MAX};
-  if (!entries.ok()) return entries.error();
-  uint64_t bytes = IndexBudget(*entries).bytes();
-  for (const auto& [path, entry] : *entries)
-    bytes += count_blocks(root, path, entry.size) * sizeof(Block);
-  return bytes;
-}
-
-// The inodes of the base show which files were renamed since, such as the recycled log of a database.
-// They mean nothing in another copy of the volume, and a boot can give a disk another number.
-Status adopt_inodes(const layers::RootedDir& root, Entries& entries) {
+// The inodes of the base show which files were renamed since, such as the recycled log of a database, and
+// its ctimes show which need no reading. Both mean nothing in another copy of the volume. The ctimes also
+// prove nothing after a boot, because a power cut can keep a write and lose its time.
+Status adopt_identities(const layers::RootedDir& root, bool is_same_boot, IndexedFiles& files) {
   ES_TRY(const Node node, Node::open(root, ""));
   const Inode own = entry_of(node.info).inode;
-  const bool is_same_copy = entries[""].inode.number == own.number;
-  for (auto& [path, entry] : entries)
+  const Inode saved = files.find("").value_or(Entry()).inode;
+  if (saved == own && is_same_boot) return {};
+  const bool is_same_copy = saved.number == own.number;
+  for (auto [path, entry] : files.entries().rows()) {
     entry.inode = {own.device, is_same_copy ? entry.inode.number : 0};
+    entry.is_trusted = entry.is_trusted && is_same_copy && is_same_boot;
+    if (!entry.is_trusted) entry.changed_at = {};
+    files.put(path, entry);
+  }
   return {};
 }
 
 }  // namespace
 
 Result<BaseIndexes> read_base_indexes(layers::ByteSource& request,
-                                      const std::vector<std::string>& volumes) {
+                                      const std::vector<std::string>& volumes,
+                                      const SnapshotHost& host) {
   BaseIndexes bases;
   for (RecordReader records(request);;) {
     ES_TRY(const LocatedRecord first, records.next());
     const Record& head = first.record;
     if (head.kind == Record::kCommit) break;
     if (head.kind != Record::kSnapshotIndex || head.data.size() != crypto::kHashKeyBytes ||
-        std::ranges::count(volumes, head.path) == 0)
+        std::ranges::count(volumes, head.path) == 0 || bases.contains(head.path))
       return invalid("the request for a snapshot is malformed");
-    std::vector<uint64_t> inodes;  // in the order of the paths
     const auto receive = [&]() -> Result<Record> {
       ES_TRY(LocatedRecord next, records.next());
-      if (next.record.kind == Record::kIndexEntry) inodes.push_back(next.record.offset);
       return std::move(next.record);
     };
-    TreeIndex& index = bases[head.path];
-    index.key = head.data;
-    ES_TRY(index.entries, receive_entries(receive));
-    auto inode = inodes.begin();
-    for (auto& [path, entry] : index.entries) entry.inode.number = *inode++;
+    BaseIndex& base =
+        bases[head.path] = {TreeIndex::with_key(head.data, host.directory), head.offset};
+    ES_CHECK(receive_entries(receive, base.index, os::device_of(host.directory)));
   }
   ES_CHECK(layers::skip_all(request));
   return bases;
@@ -80,23 +58,28 @@ Result<BaseIndexes> read_base_indexes(layers::ByteSource& request,
 
 Status SnapshotSender::add_volume(const std::string& name, const std::string& directory) {
   ES_TRY(layers::RootedDir root, layers::RootedDir::open(directory));
-  Source& source = sources_.emplace_back(Source{name, directory, std::move(root)});
+  Source& source = sources_.emplace_back(Source{name, std::move(root)});
+  source.index.spill->set_directory(host_.directory);
   if (const auto base = bases_.extract(name)) {
-    source.has_base = true;
-    source.index = std::move(base.mapped());
-    ES_CHECK(adopt_inodes(source.root, source.index.entries));
+    source.index = std::move(base.mapped().index);
+    ES_CHECK(adopt_identities(source.root, host_.boot != 0 && base.mapped().boot == host_.boot,
+                              source.index.files));
+    source.base = source.index.files;
   }
-  ES_TRY(source.index_bytes, estimate_index_bytes(source.root, cancellation_));
   const auto send_change = [this, &source](Record change) {
     return change.is_change() ? send_about(source, std::move(change)) : Status();
   };
   source.differ.emplace(source.root, source.index, send_change, cancellation_);
   // The merge record is read before the files, so it is never newer than they are.
-  const std::string merged = merge_record_beside(directory);
-  for (size_t at = 0; at < merged.size(); at += kMaxWriteBytes)
-    ES_CHECK(send_about(source,
-                        {.kind = Record::kMergeRecord, .data = merged.substr(at, kMaxWriteBytes)}));
+  source.merge_record = merge_record_beside(directory);
   return {};
+}
+
+bool SnapshotSender::is_saved(const std::string& name, const std::string& path,
+                              const Entry& found) const {
+  const std::optional<IndexedFiles>& base = std::ranges::find(sources_, name, &Source::name)->base;
+  const std::optional<Entry> known = base ? base->find(path) : std::nullopt;
+  return known && known->is_as_read(found);
 }
 
 Status SnapshotSender::send(const Record& record) {
@@ -108,7 +91,7 @@ Status SnapshotSender::send(const Record& record) {
 Status SnapshotSender::send_about(const Source& source, Record record) {
   if (std::exchange(selected_, &source) != &source)
     ES_CHECK(send({.kind = Record::kSnapshotVolume, .path = source.name}));
-  compress(record);
+  compressor_.compress(record);
   return send(record);
 }
 
@@ -120,47 +103,26 @@ Status SnapshotSender::flush() {
   return {};
 }
 
-Result<bool> SnapshotSender::send_round() {
+Result<bool> SnapshotSender::send_unused() {
   bool is_whole = true;
   for (Source& source : sources_) {
-    if (source.is_archived) continue;
-    ES_TRY(const TreeDiffer::Round round, source.differ->run(false));
+    const std::string merged = std::exchange(source.merge_record, {});
+    for (size_t at = 0; at < merged.size(); at += kMaxWriteBytes)
+      ES_CHECK(send_about(
+          source, {.kind = Record::kMergeRecord, .data = merged.substr(at, kMaxWriteBytes)}));
+    ES_TRY(const RoundResult round, source.differ->run(false));
     is_whole = is_whole && round.is_whole;
   }
   return is_whole;
 }
 
-Status SnapshotSender::send_as_archive(Source& source) {
-  source.is_archived = true;
-  source.index.entries.clear();
-  ES_CHECK(send_about(source, {.kind = Record::kArchive}));
-  for (VolumeArchive archive(source.root, [] { return Status(); }, source.directory);;) {
-    ES_TRY(const std::string_view chunk, archive.next());
-    ES_CHECK(send({.kind = Record::kArchiveData, .data = std::string(chunk)}));
-    if (chunk.empty()) return {};
-  }
-}
-
-Result<bool> SnapshotSender::send_unused() {
-  for (Source& source : sources_) {
-    if (source.index_bytes > kMaxEstimatedIndexBytes) ES_CHECK(send_as_archive(source));
-  }
-  return send_round();
-}
-
 Status SnapshotSender::send_in_use(Writers& writers, const std::string& spool_path) {
   std::vector<TreeDiffer*> differs;
-  for (Source& source : sources_) {
-    if (source.is_archived || source.index_bytes > kMaxIndexBytes)
-      return over_limit("volume " + source.name +
-                        " has more than about 25 GB or 200,000 files, or a path that is too long; "
-                        "a large volume is saved only while no task uses it");
-    differs.push_back(&*source.differ);
-  }
+  for (Source& source : sources_) differs.push_back(&*source.differ);
   // Rounds go directly to the reader for as long as it gains on the tasks.
   for (uint64_t previous_bytes = UINT64_MAX;;) {
     const uint64_t before = sent_bytes_;
-    ES_CHECK(send_round());
+    ES_CHECK(send_unused());
     const uint64_t round_bytes = sent_bytes_ - before;
     if (round_bytes <= kSpoolMemoryBytes || round_bytes > previous_bytes / 2) break;
     previous_bytes = round_bytes;
@@ -175,15 +137,14 @@ Status SnapshotSender::send_in_use(Writers& writers, const std::string& spool_pa
 }
 
 Status SnapshotSender::send_index(const Source& source) {
-  ES_CHECK(send({.kind = Record::kSnapshotIndex, .path = source.name, .data = source.index.key}));
-  return send_entries(source.index.entries, [&](Record record) {
-    if (record.kind == Record::kIndexEntry)
-      record.offset = source.index.entries.at(record.path).inode.number;
-    return send(record);
-  });
+  ES_CHECK(send({.kind = Record::kSnapshotIndex,
+                 .path = source.name,
+                 .offset = host_.boot,
+                 .data = source.index.key}));
+  return send_entries(source.index, [&](const Record& record) { return send(record); }, true);
 }
 
-Status SnapshotSender::finish(const Status& outcome) {
+Status SnapshotSender::finish(const Status& outcome, bool sends_indexes) {
   spool_.reset();
   if (!outcome.ok()) {
     if (sent_bytes_ == 0) return outcome;
@@ -192,7 +153,7 @@ Status SnapshotSender::finish(const Status& outcome) {
   }
   ES_CHECK(send({.kind = Record::kCommit}));
   for (const Source& source : sources_) {
-    if (!source.has_base && !source.is_archived) ES_CHECK(send_index(source));
+    if (sends_indexes && !source.base) ES_CHECK(send_index(source));
   }
   return flush();
 }

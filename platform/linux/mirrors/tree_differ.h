@@ -2,8 +2,8 @@
 // TreeDiffer: finds the changes that turn a copy into a tree as it is now, and keeps the index of
 // the copy up to date. Tasks may write meanwhile; the next round finds what this one has missed.
 
-#include "platform/linux/mirrors/change_tracker.h"
-#include "platform/linux/mirrors/tree_reader.h"
+#include "platform/linux/mirrors/file_differ.h"
+#include "platform/linux/mirrors/tree_scan.h"
 
 namespace es::mirrors {
 
@@ -18,53 +18,36 @@ class TreeDiffer {
   TreeDiffer(const layers::RootedDir& root, TreeIndex& index, RecordSink sink,
              const os::Cancellation& cancellation, Duration settling_delay = kSettlingDelay);
 
-  struct Round {
-    bool has_changes = false;
-    bool is_whole = true;  // no file vanished or shrank while it was read
-    Duration paused = {};  // to leave the disk to the tasks
-  };
   // `is_last`: nothing writes, so it does not prepare files for being skipped next time. Errors:
   // kTimeout after `deadline`; kIo; kLimit; kPrecondition if cancelled; those of the sink. The index
   // is useless after an error, unless it still has a generation.
-  Result<Round> run(bool is_last, Instant deadline = kNever);
+  Result<RoundResult> run(bool is_last, Instant deadline = kNever);
+  // Makes the scan of the next round in advance. It is valid until that round. Errors: as for run().
+  Result<const Scan*> prepare(ScanOptions options = {});
+
   // Called with the scan of each round, before any change is emitted. An error ends the round.
-  std::function<Status(const Entries& found)> check_scan;
+  std::function<Status(const Scan&)> check_scan;
+  // Must put the blocks of a file with Entry::is_assumed into the index, and clear that mark.
+  std::function<Status(const std::string& path)> fetch_blocks;
+  // Without a sink: returns true for a regular file that is not to be read, and gets that mark.
+  std::function<bool(const Entry&)> assumes;
+
   bool is_last() const { return is_last_; }
-  // Returns true if the next round must read large files whole, although the last one has not.
-  bool has_lost_track() const { return index_.tracker->has_lost_track(); }
+  // Returns true if the next round must walk the tree or read large files whole, although the last one
+  // may not have.
+  bool has_lost_track() const;
 
  private:
-  Status emit(Record record);
-  Status check_time() const;
-  void touch_parent(const std::string& path);
-  bool has_room_for(const std::string& path) const;
-  Status rename_moved(const Entries& found);
-  Status remove_stale(const Entries& found);
-  Result<Entries::iterator> remove(Entries::iterator entry);
-  Status update(const std::string& path, const Entry& found);
-  Result<Entry*> create(const std::string& path, const Entry& found);
-  Status update_content(const std::string& path, int file, uint64_t size, Entry& entry,
-                        bool is_at_rest);
-  struct FileDiff;
-  Status emit(FileDiff& diff, Record record);
-  Status read_range(FileDiff& diff, Extent range);
-  Status read_data(FileDiff& diff, uint64_t end);
-  Status keep_blocks(FileDiff& diff, uint64_t end);
-  Status compare(FileDiff& diff, uint64_t offset, std::string_view bytes);
-  Status skip_hole(FileDiff& diff, uint64_t end);
+  class Round;
 
   const layers::RootedDir& root_;
   TreeIndex& index_;
   const RecordSink sink_;
   const os::Cancellation& cancellation_;
   const Duration settling_delay_;
-  std::string buffer_;
-  // Of the current round.
-  IndexBudget budget_;
-  Round round_;
-  uint64_t read_bytes_ = 0;
+  std::optional<Scan> prepared_;
+  bool needs_walk_ = true;  // as the scan has left TreeIndex::needs_walk
   bool is_last_ = false;
-  Instant deadline_ = kNever;
 };
 
 }  // namespace es::mirrors

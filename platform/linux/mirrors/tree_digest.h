@@ -10,8 +10,8 @@
 
 namespace es::mirrors {
 
-// Returns kMirrorDigestBytes bytes.
-std::string tree_digest(const TreeIndex& index);
+// Returns kMirrorDigestBytes bytes; none while the index lacks the blocks of a file.
+std::string tree_digest(TreeIndex& index);
 
 // Reads the whole tree from its disk, and blocks. Errors: kConflict if it has another digest, or a
 // block that cannot be read; those of TreeDiffer::run().

@@ -4,11 +4,12 @@
 #include <linux/limits.h>
 #include <sys/xattr.h>
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
 #include <algorithm>
 #include <cerrno>
 
 #include "core/base/text.h"
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
@@ -25,79 +26,16 @@ os::FileHandle open_quietly(int directory, const char* path, int flags) {
   return os::FileHandle(openat(directory, path, flags | O_CLOEXEC));
 }
 
-// A task has removed or replaced the file since its name was read.
-bool has_vanished(int error) {
-  return error == ENOENT || error == ENOTDIR || error == ELOOP || error == EINVAL;
+// A task may have removed or replaced the file since its name was read.
+Status check_vanished(const std::string& path) {
+  if (!path.empty() && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EINVAL))
+    return {};
+  return about_file(path, os::os_error("cannot read it"));
 }
 
-class TreeScan {
- public:
-  TreeScan(const Entries& known, const os::Cancellation& cancellation)
-      : known_(known), cancellation_(cancellation) {}
-
-  Status add(int parent, const char* name, const std::string& path, size_t depth) {
-    ES_CHECK(cancellation_.check());
-    struct stat info{};
-    if (fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0) return failure(path);
-    if (depth > layers::RootedDir::kMaxDepth || path.size() > layers::RootedDir::kMaxPathBytes)
-      return about_file(path, {Errc::kLimit, "its path is too long"});
-    Entry entry = entry_of(info);
-    if (entry.type == S_IFCHR || entry.type == S_IFBLK) entry.target = std::to_string(info.st_rdev);
-    if (entry.type == S_IFLNK && !read_link(parent, name, path, entry)) return failure(path);
-    ES_CHECK(budget_.take(IndexBudget::bytes_of(path, entry)));
-    if (entry.type != S_IFDIR && info.st_nlink > 1) {
-      const auto [first, is_new] = first_names_.try_emplace(entry.inode, path);
-      if (!is_new && path < first->second) first->second = path;
-    }
-    found_[path] = std::move(entry);
-    if (!S_ISDIR(info.st_mode)) return {};
-    os::FileHandle directory = open_quietly(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
-    if (!directory) return failure(path);
-    os::DirectoryReader names(std::move(directory));
-    const std::string prefix = path.empty() ? path : path + "/";
-    while (const dirent* one = names ? names.next() : nullptr)
-      ES_CHECK(add(names.descriptor(), one->d_name, prefix + one->d_name, depth + 1));
-    return errno == 0 ? Status() : failure(path);
-  }
-
-  Result<Entries> finish() {
-    for (auto& [path, entry] : found_) {
-      const auto first = first_names_.find(entry.inode);
-      // The number of an inode may have been used again during the scan.
-      if (entry.type == S_IFDIR || first == first_names_.end() || first->second == path ||
-          found_[first->second].type != entry.type)
-        continue;
-      ES_CHECK(budget_.take(first->second.size()));
-      entry.type = kHardLink;
-      entry.target = first->second;
-      entry.size = 0;
-    }
-    return std::move(found_);
-  }
-
- private:
-  static Status failure(const std::string& path) {
-    if (has_vanished(errno) && !path.empty()) return {};
-    return about_file(path, os::os_error("cannot read it"));
-  }
-
-  bool read_link(int parent, const char* name, const std::string& path, Entry& entry) const {
-    if (const auto old = known_.find(path);
-        old != known_.end() && old->second.is_trusted && old->second.type == S_IFLNK &&
-        old->second.inode == entry.inode && old->second.changed_at == entry.changed_at) {
-      entry.target = old->second.target;
-      return true;
-    }
-    entry.target = os::link_target(parent, name);
-    return !entry.target.empty();
-  }
-
-  const Entries& known_;
-  const os::Cancellation& cancellation_;
-  Entries found_;
-  std::map<Inode, std::string> first_names_;
-  IndexBudget budget_;
-};
+Status check_vanished(const std::string& path, const Error& error) {
+  return error.code == Errc::kInvalid ? Status() : about_file(path, error);
+}
 
 }  // namespace
 
@@ -115,24 +53,69 @@ Entry entry_of(const struct stat& info) {
   entry.inode = {info.st_dev, info.st_ino};
   entry.changed_at = to_wall_time(info.st_ctim);
   entry.modified_at = to_wall_time(info.st_mtim);
+  entry.is_linked = entry.type != S_IFDIR && info.st_nlink > 1;
   if (entry.type == S_IFREG) entry.size = static_cast<uint64_t>(info.st_size);
   return entry;
 }
 
-Result<Entries> scan_tree(const layers::RootedDir& root, const Entries& known,
-                          const os::Cancellation& cancellation) {
-  TreeScan scan(known, cancellation);
-  ES_CHECK(scan.add(root.descriptor(), ".", "", 0));
-  return scan.finish();
+bool has_reliable_change_times(int file) {
+  struct statfs disk{};
+  if (fstatfs(file, &disk) != 0) return false;
+  const auto type = static_cast<uint32_t>(disk.f_type);
+  return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC ||
+         type == F2FS_SUPER_MAGIC;
+}
+
+Result<std::pair<int, const char*>> FileFinder::locate(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  if (slash == path.npos) return std::pair(root_.descriptor(), path.empty() ? "." : path.c_str());
+  if (!parent_ || std::string_view(path).substr(0, slash) != parent_path_) {
+    forget();
+    parent_path_.assign(path, 0, slash);
+    ES_TRY(parent_, root_.directory(parent_path_));
+  }
+  return std::pair(parent_.get(), &path[slash + 1]);
+}
+
+Result<Node> FileFinder::open(const std::string& path) {
+  ES_TRY(const auto place, locate(path));
+  Node node;
+  node.handle = os::FileHandle(openat(place.first, place.second, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  if (node.handle && fstat(node.handle.get(), &node.info) == 0) return node;
+  return errno == ENOENT ? invalid("it does not exist") : os::os_error("cannot open it");
+}
+
+Result<bool> FileFinder::stat(const std::string& path, struct stat& info) {
+  const auto place = locate(path);
+  if (!place.ok() || fstatat(place->first, place->second, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+    ES_CHECK(place.ok() ? check_vanished(path) : check_vanished(path, place.error()));
+    return false;
+  }
+  if (path.size() > layers::RootedDir::kMaxPathBytes ||
+      static_cast<size_t>(std::ranges::count(path, '/')) >= layers::RootedDir::kMaxDepth)
+    return about_file(path, {Errc::kLimit, "its path is too long"});
+  return true;
+}
+
+Result<std::string> FileFinder::link_target(const std::string& path) {
+  const auto place = locate(path);
+  std::string target = place.ok() ? os::link_target(place->first, place->second) : "";
+  if (target.empty())
+    ES_CHECK(place.ok() ? check_vanished(path) : check_vanished(path, place.error()));
+  return target;
+}
+
+Result<os::FileHandle> FileFinder::open_directory(const std::string& path) {
+  const auto place = locate(path);
+  os::FileHandle directory =
+      place.ok() ? open_quietly(place->first, place->second, O_RDONLY | O_DIRECTORY | O_NOFOLLOW)
+                 : os::FileHandle();
+  if (!directory) ES_CHECK(place.ok() ? check_vanished(path) : check_vanished(path, place.error()));
+  return directory;
 }
 
 Result<Node> Node::open(const layers::RootedDir& root, const std::string& path) {
-  ES_TRY(const auto place, root.locate(path.empty() ? "." : path));
-  Node node;
-  node.handle = os::FileHandle(
-      openat(place.parent.get(), place.name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-  if (node.handle && fstat(node.handle.get(), &node.info) == 0) return node;
-  return errno == ENOENT ? invalid("it does not exist") : os::os_error("cannot open it");
+  return FileFinder(root).open(path);
 }
 
 // Without O_NONBLOCK, a lease of a frozen task would block the call.
@@ -143,12 +126,13 @@ Result<os::FileHandle> Node::reopen(int flags) const {
   return file;
 }
 
-Result<Attributes> Node::attributes() const {
+Result<Attributes> Node::attributes(const os::FileHandle& reopened) const {
   Attributes found{info.st_mode & 07777, info.st_uid, info.st_gid, to_wall_time(info.st_mtim),
                    to_wall_time(info.st_atim)};
-  const std::string path = handle.proc_path();
-  const ssize_t needed = listxattr(path.c_str(), nullptr, 0);
+  const ssize_t needed = reopened ? flistxattr(reopened.get(), nullptr, 0)
+                                  : listxattr(handle.proc_path().c_str(), nullptr, 0);
   if (needed == 0 || (needed < 0 && errno == ENOTSUP)) return found;
+  const std::string path = handle.proc_path();
   std::string names(XATTR_LIST_MAX, '\0');
   std::string value(XATTR_SIZE_MAX, '\0');
   const ssize_t length = listxattr(path.c_str(), names.data(), names.size());

@@ -30,7 +30,8 @@ Status check_call(bool is_done, const char* what) {
 
 Status TreeWriter::apply(const Record& change) {
   const bool is_content = change.kind >= Record::kResize && change.kind <= Record::kPunchHole;
-  if (!is_content || change.path != file_path_) file_ = {};
+  const bool may_keep_file = is_content || change.kind == Record::kSetAttributes;
+  if (!may_keep_file || change.path != file_path_) file_ = {};
   Status status;
   if (is_content)
     status = change_content(change);
@@ -58,11 +59,18 @@ Status TreeWriter::rename(const Record& change) const {
 }
 
 // Also for kRemove.
-Status TreeWriter::create(const Record& change) const {
-  ES_TRY(const auto place, root_.locate(change.path));
-  const int parent = place.parent.get();
-  const char* const name = place.name.c_str();
-  ES_CHECK(os::remove_tree(parent, place.name));
+Status TreeWriter::create(const Record& change) {
+  ES_TRY(const auto place, finder_.locate(change.path));
+  const auto [parent, name] = place;
+  // Most files are new, and their content follows.
+  if (change.kind == Record::kCreate && change.type == S_IFREG) {
+    file_ = os::FileHandle(openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    file_path_ = change.path;
+    if (file_) return {};
+  }
+  // The finder has this file's own directory, which stays.
+  if (parent == root_.descriptor()) finder_.forget();
+  ES_CHECK(os::remove_tree(parent, name));
   if (change.kind == Record::kRemove) return {};
   int result = 0;
   if (change.type == kHardLink) {
@@ -81,7 +89,7 @@ Status TreeWriter::create(const Record& change) const {
 
 Status TreeWriter::change_content(const Record& change) {
   if (!file_) {
-    ES_TRY(const Node node, Node::open(root_, change.path));
+    ES_TRY(const Node node, finder_.open(change.path));
     ES_TRY(file_, node.reopen(O_WRONLY));
     file_path_ = change.path;
   }
@@ -109,7 +117,14 @@ Status TreeWriter::change_content(const Record& change) {
 // The owner comes first: a change of it clears set-user-ID bits and file capabilities.
 Status TreeWriter::set_attributes(const Record& change) {
   const Attributes& wanted = change.attributes;
-  ES_TRY(const Node node, Node::open(root_, change.path));
+  const timespec times[] = {to_timespec(wanted.accessed_at), to_timespec(wanted.modified_at)};
+  if (const int file = file_.get();
+      file_ && wanted.xattrs.empty() && flistxattr(file, nullptr, 0) == 0) {
+    return check_call(fchown(file, wanted.uid, wanted.gid) == 0 &&
+                          fchmod(file, wanted.mode & 07777) == 0 && futimens(file, times) == 0,
+                      "cannot set its owner, mode and times");
+  }
+  ES_TRY(const Node node, finder_.open(change.path));
   const std::string path = node.handle.proc_path();
   ES_CHECK(check_call(fchownat(node.handle.get(), "", wanted.uid, wanted.gid, AT_EMPTY_PATH) == 0,
                       "cannot set its owner"));
@@ -123,7 +138,6 @@ Status TreeWriter::set_attributes(const Record& change) {
       refused_attribute_ =
           about_file(change.path, os::os_error("cannot set an extended attribute"));
   }
-  const timespec times[] = {to_timespec(wanted.accessed_at), to_timespec(wanted.modified_at)};
   return check_call((node.type() == S_IFLNK || chmod(path.c_str(), wanted.mode & 07777) == 0) &&
                         utimensat(AT_FDCWD, path.c_str(), times, 0) == 0,
                     "cannot set its mode and times");

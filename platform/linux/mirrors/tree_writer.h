@@ -22,11 +22,12 @@ class TreeWriter {
 
  private:
   Status rename(const Record& change) const;
-  Status create(const Record& change) const;
+  Status create(const Record& change);
   Status change_content(const Record& change);
   Status set_attributes(const Record& change);
 
   const layers::RootedDir& root_;
+  FileFinder finder_{root_};
   std::string file_path_;
   os::FileHandle file_;
   os::WritePacer pacer_;

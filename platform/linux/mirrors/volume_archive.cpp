@@ -7,7 +7,6 @@
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/tree_writer.h"
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/volumes/volume_merge.h"
@@ -17,11 +16,9 @@ namespace es::mirrors {
 namespace {
 
 constexpr size_t kMaxExtents = 1 << 20;  // of one file
-constexpr size_t kPathOverheadBytes = 64;
 
-Status add_content(const Node& node, ArchivedFile& file) {
-  const auto handle = std::make_shared<os::FileHandle>();
-  ES_TRY(*handle, node.reopen(O_RDONLY));
+Status add_content(const Node& node, os::FileHandle opened, ArchivedFile& file) {
+  const auto handle = std::make_shared<os::FileHandle>(std::move(opened));
   file.size_bytes = static_cast<uint64_t>(node.info.st_size);
   for (uint64_t at = 0; at < file.size_bytes; at = file.extents.back().end) {
     if (file.extents.size() == kMaxExtents) return over_limit("it has too many holes");
@@ -66,54 +63,40 @@ std::string merge_record_beside(const std::string& data_path) {
 
 VolumeArchive::VolumeArchive(const layers::RootedDir& root, std::function<Status()> at_end,
                              const std::string& data_path)
-    : FileArchive(merge_record_beside(data_path)), root_(root), at_end_(std::move(at_end)) {}
+    : FileArchive(merge_record_beside(data_path)),
+      at_end_(std::move(at_end)),
+      first_names_(std::make_shared<Spill>(data_path.empty() ? os::temporary_directory()
+                                                             : data_path + "/..")),
+      files_(root, first_names_.spill()),
+      finder_(root) {}
 
 Result<std::optional<ArchivedFile>> VolumeArchive::next_file() {
-  if (pending_.empty()) {
+  ES_TRY(const WalkedFile* const next, files_.next());
+  if (next == nullptr) {
     ES_CHECK(at_end_());
     return std::optional<ArchivedFile>();
   }
-  const std::string path = std::move(pending_.extract(pending_.begin()).value());
-  path_bytes_ -= path.size();
-  Result<ArchivedFile> file = describe(path);
-  if (!file.ok()) return about_file(path, file.error());
+  Result<ArchivedFile> file = describe(next->path);
+  if (!file.ok()) return about_file(next->path, file.error());
   return std::optional(*std::move(file));
 }
 
 Result<ArchivedFile> VolumeArchive::describe(const std::string& path) {
-  if (!is_clean_path(path)) return over_limit("its path is too long");
-  ES_TRY(const Node node, Node::open(root_, path));
+  ES_TRY(const Node node, finder_.open(path));
   ArchivedFile file{path, node.type()};
-  ES_TRY(file.attributes, node.attributes());
-  if (file.type != S_IFDIR && node.info.st_nlink > 1) {
-    const auto [first, is_new] = first_names_.try_emplace(entry_of(node.info).inode, path);
-    if (!is_new) return ArchivedFile{path, kHardLink, first->second, file.attributes};
-    ES_CHECK(reserve_path(path));
+  ES_TRY(os::FileHandle opened, file.type == S_IFREG ? node.reopen(O_RDONLY) : os::FileHandle());
+  ES_TRY(file.attributes, node.attributes(opened));
+  if (const Entry entry = entry_of(node.info); entry.is_linked) {
+    if (const std::optional<std::string> first = first_names_.find(entry.inode.key()))
+      return ArchivedFile{path, kHardLink, *first, file.attributes};
+    first_names_.put(entry.inode.key(), path);
   }
-  if (file.type == S_IFDIR) ES_CHECK(list_directory(node, path));
-  if (file.type == S_IFREG) ES_CHECK(add_content(node, file));
+  if (file.type == S_IFREG) ES_CHECK(add_content(node, std::move(opened), file));
   if (file.type == S_IFCHR || file.type == S_IFBLK) file.target = std::to_string(node.info.st_rdev);
   if (file.type != S_IFLNK) return file;
   file.target = os::link_target(node.handle.get(), "");
   if (file.target.empty()) return os::os_error("cannot read it");
   return file;
-}
-
-Status VolumeArchive::list_directory(const Node& node, const std::string& path) {
-  ES_TRY(os::FileHandle directory, node.reopen(O_RDONLY | O_DIRECTORY));
-  os::DirectoryReader names(std::move(directory));
-  while (const dirent* one = names ? names.next() : nullptr)
-    ES_CHECK(
-        reserve_path(*pending_.insert((path.empty() ? path : path + "/") + one->d_name).first));
-  return errno == 0 ? Status() : os::os_error("cannot read it");
-}
-
-Status VolumeArchive::reserve_path(const std::string& path) {
-  path_bytes_ += path.size();
-  const size_t count = pending_.size() + first_names_.size();
-  if (path_bytes_ + count * kPathOverheadBytes <= kMaxIndexBytes) return {};
-  return over_limit(
-      "the limit is about 500,000 hard links, or files in one directory; fewer with long paths");
 }
 
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root) {
@@ -125,9 +108,10 @@ Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root)
   return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
 }
 
-Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to, Writers& writers,
+Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to,
+                   const std::string& spill_directory, Writers& writers,
                    const os::Cancellation& cancellation) {
-  TreeIndex index;
+  TreeIndex index{.spill = std::make_shared<Spill>(spill_directory)};
   TreeBuilder builder(to);
   TreeDiffer differ(
       from, index, [&](const Record& change) { return builder.apply(change); }, cancellation);

@@ -3,6 +3,7 @@
 
 #include "platform/linux/mirrors/file_archive.h"
 #include "platform/linux/mirrors/rounds.h"
+#include "platform/linux/mirrors/tree_walk.h"
 
 namespace es::mirrors {
 
@@ -13,21 +14,19 @@ std::string merge_record_beside(const std::string& data_path);
 class VolumeArchive final : public FileArchive {
  public:
   // `root` outlives this object. `at_end` is called before the archive is completed, and fails if the
-  // tree may have changed. `data_path` is for merge_record_beside().
+  // tree may have changed. `data_path` is for merge_record_beside(), and the names of a large tree wait
+  // beside it.
   VolumeArchive(const layers::RootedDir& root, std::function<Status()> at_end,
                 const std::string& data_path = {});
 
  private:
   Result<std::optional<ArchivedFile>> next_file() override;
   Result<ArchivedFile> describe(const std::string& path);
-  Status list_directory(const Node& node, const std::string& path);
-  Status reserve_path(const std::string& path);
 
-  const layers::RootedDir& root_;
   const std::function<Status()> at_end_;
-  std::set<std::string> pending_{""};         // paths that were listed, and not yet archived
-  std::map<Inode, std::string> first_names_;  // of the files that have several
-  size_t path_bytes_ = 0;                     // of the paths in both
+  PagedTexts first_names_;  // by inode, of the files that have several
+  TreeWalk files_;
+  FileFinder finder_;
 };
 
 // Unpacks an archive, which may be compressed, into the empty directory `root`, and syncs it. Reads
@@ -35,9 +34,10 @@ class VolumeArchive final : public FileArchive {
 // those of `archive`.
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root);
 
-// Makes a crash-consistent copy in the empty directory `to`, without syncing it. Errors: those of
-// run_rounds(); kLimit if the disk is too full.
-Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to, Writers& writers,
+// Makes a crash-consistent copy in the empty directory `to`, without syncing it. Its index may go to
+// `spill_directory`. Errors: those of run_rounds(); kLimit if the disk is too full.
+Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to,
+                   const std::string& spill_directory, Writers& writers,
                    const os::Cancellation& cancellation);
 
 }  // namespace es::mirrors

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "platform/linux/loop/jobs.h"
-#include "platform/linux/mirrors/tree_index.h"
+#include "platform/linux/mirrors/blocks.h"
 #include "platform/linux/os/socket_pair.h"
 
 namespace es::mirrors {

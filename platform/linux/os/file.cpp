@@ -104,12 +104,24 @@ std::string link_target(int directory, const std::string& name) {
   return {target, size < 0 ? 0 : static_cast<size_t>(size)};
 }
 
+std::string temporary_directory() {
+  const char* const variable = std::getenv("TMPDIR");
+  return variable != nullptr && *variable != '\0' ? variable : "/var/tmp";
+}
+
+Result<FileHandle> create_unnamed_file(const std::string& directory) {
+  if (directory.empty()) return Error{Errc::kIo, "there is no directory for a temporary file"};
+  std::string path = directory + "/.edgeswarm-XXXXXX";
+  FileHandle file(mkostemp(path.data(), O_CLOEXEC));
+  if (!file) return os_error("cannot create a file in " + directory);
+  unlink(path.c_str());
+  return file;
+}
+
 FileHandle open_memory_file() {
 #ifdef ES_CLIENT
-  char path[] = "/tmp/edgeswarm-XXXXXX";
-  FileHandle file(mkostemp(path, O_CLOEXEC));
-  if (file) unlink(path);
-  return file;
+  Result<FileHandle> file = create_unnamed_file("/tmp");
+  return file.ok() ? *std::move(file) : FileHandle();
 #else
   return FileHandle(memfd_create("edgeswarm", MFD_CLOEXEC));
 #endif

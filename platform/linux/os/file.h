@@ -36,6 +36,10 @@ Result<FileHandle> create_file(const std::string& path, std::string_view bytes, 
 // Continues after interruptions. Returns false if not everything was written; errno says why.
 bool write_all(int file, std::string_view bytes);
 
+// Returns $TMPDIR, or else /var/tmp, because /tmp is often in memory.
+std::string temporary_directory();
+// Returns a file without a name on the disk of `directory`, open for reading and writing. Errors: kIo.
+Result<FileHandle> create_unnamed_file(const std::string& directory);
 // Returns a file without a name, which is in memory on Linux; empty on failure.
 FileHandle open_memory_file();
 

@@ -46,15 +46,20 @@ LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log,
       log_(std::move(log)),
       scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),
+      trash_(post(), 1),
       disk_(post(), 1) {
+  trash_.start<uint64_t>([this](const loop::Job&) { return store_.empty_trash(); },
+                         [](const auto&) {});
   const auto clean_up = [this](const loop::Job&) {
-    static_cast<void>(store_.empty_trash().ok());
     return os::remove_tree(store_.directory_of(kTransfersDirectory));
   };
   disk_.start(clean_up, [](const Status&) {});
 }
 
-LocalVolumes::~LocalVolumes() { disk_.wait_until_idle(); }
+LocalVolumes::~LocalVolumes() {
+  disk_.wait_until_idle();
+  trash_.wait_until_idle();
+}
 
 template <class Work>
 auto LocalVolumes::with_rescan(Work work) {
@@ -85,17 +90,29 @@ void LocalVolumes::create(Volume volume, Done<Volume> done) {
 }
 
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
-  const auto work = [this, names = std::move(names)] { return remove_each(names); };
-  disk_.start<uint64_t>(with_rescan(work), std::move(done));
+  const auto trash = std::make_shared<std::vector<std::string>>();
+  const auto discard = [this, trash, names = std::move(names)]() -> Status {
+    for (const std::string& name : names) {
+      ES_TRY(std::string directory, store_.discard(name));
+      if (!directory.empty()) trash->push_back(std::move(directory));
+    }
+    return {};
+  };
+  disk_.start(with_rescan(discard), [this, trash, done = std::move(done)](const Status& discarded) {
+    const auto work = [this, trash, discarded](const loop::Job&) -> Result<uint64_t> {
+      Result<uint64_t> freed = store_.empty_trash(*trash);
+      ES_CHECK(discarded);
+      return freed;
+    };
+    trash_.start<uint64_t>(work, done);
+  });
 }
 
-Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names) const {
-  uint64_t sum = 0;
-  for (const std::string& name : names) {
-    ES_TRY(const uint64_t freed, store_.remove(name));
-    sum += freed;
-  }
-  return sum;
+Status LocalVolumes::empty_trash() {
+  return trash_.run_and_wait([&]() -> Status {
+    ES_CHECK(store_.empty_trash());
+    return {};
+  });
 }
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
@@ -148,9 +165,7 @@ void LocalVolumes::release(TaskId task) {
     for (const std::string& name : *names)
       log_.info("deleting volume",
                 {{"volume", name}, {"reason", "it is anonymous, and its task was removed"}});
-    disk_.start<uint64_t>(
-        [this, unused = std::move(names).value()](const loop::Job&) { return remove_each(unused); },
-        [](const auto&) {});
+    remove(*std::move(names), [](const auto&) {});
   });
 }
 

@@ -69,6 +69,8 @@ class LocalVolumes final : public ports::Volumes {
   using StoreWork = std::function<Status(const VolumeStore&)>;
   Status inspect(const StoreWork& work);
   Status change(const StoreWork& work);  // then calls rescan()
+  // Deletes the files of the volumes that StoreWork has discarded, outside the queue.
+  Status empty_trash();
   // Only within StoreWork. Reports the volumes as they are now to the listener.
   void rescan();
   // What it posts keeps its order with the calls of the listener.
@@ -82,8 +84,6 @@ class LocalVolumes final : public ports::Volumes {
   // Returns a job that calls `work`, and then rescan().
   template <class Work>
   auto with_rescan(Work work);
-  // Runs in jobs.
-  Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
 
   void start_scan();
   void watch_unwritten(const std::vector<VolumeSummary>& volumes);
@@ -103,7 +103,8 @@ class LocalVolumes final : public ports::Volumes {
   uint64_t device_ = 0;           // of the directory, at the last poll; 0 if it was gone
   os::AbsentDisks absent_disks_;  // at the last poll that had to know them
   loop::Mailbox results_;
-  loop::Jobs disk_;  // last: its thread ends first
+  loop::Jobs trash_;  // deletes files, for which no task and no pass may wait
+  loop::Jobs disk_;   // last: its thread ends first
 };
 
 }  // namespace es::volumes

@@ -36,6 +36,7 @@ namespace {
 constexpr const char* kHandedOverFile = "/handed-over";
 constexpr const char* kStampFile = "/stamp";
 constexpr const char* kRestoredFile = "/restored";
+constexpr const char* kTrashPrefix = ".trash-";
 
 // Each needs an inotify watch while its volume is unwritten.
 constexpr int64_t kMaxUnwrittenDirectories = 256;
@@ -478,34 +479,37 @@ Status VolumeStore::keep_anonymous() const {
   return {};
 }
 
-// There are several, because a mount point or an immutable file can make one stay.
-Result<std::string> VolumeStore::empty_trash() const {
-  constexpr int kTrashCount = 8;
-  Result<std::string> found =
-      Error{Errc::kIo, "cannot remove " + directory_ + "/.trash-*; remove them by hand"};
-  for (int i = 0; i < kTrashCount; ++i) {
-    const std::string trash = directory_ + "/.trash-" + std::to_string(i);
-    if (os::remove_tree(trash).ok()) found = trash;
+Result<uint64_t> VolumeStore::empty_trash(const std::vector<std::string>& directories) const {
+  const int64_t before = os::disk_space(directory_).available_bytes;
+  Status status;
+  for (const std::string& trash : directories) {
+    if (const Status removed = os::remove_tree(trash); !removed.ok())
+      status =
+          Error{Errc::kIo, "files of a volume remain in " + trash + ": " + removed.error().message};
   }
-  return found;
+  for (const std::string& name : os::list_names(directory_).value_or({})) {
+    if (name.starts_with(kTrashPrefix))
+      static_cast<void>(os::remove_tree(directory_ + "/" + name).ok());
+  }
+  ES_CHECK(status);
+  return static_cast<uint64_t>(std::max(os::disk_space(directory_).available_bytes, before) -
+                               before);
 }
 
-Result<uint64_t> VolumeStore::remove(const std::string& name) const {
-  if (!check_volume_name(name).ok()) return uint64_t{0};
+Result<std::string> VolumeStore::discard(const std::string& name) const {
+  if (!check_volume_name(name).ok()) return std::string();
   ES_CHECK(index_.remove(name));
-  if (!holds_volume(directory_of(name))) return uint64_t{0};
-  const int64_t before = os::disk_space(directory_).available_bytes;
+  if (!holds_volume(directory_of(name))) return std::string();
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
   umount2(nfs_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   rmdir(nfs_path(name).c_str());
-  // Creates nothing, so that it works on a full disk.
-  ES_TRY(const std::string trash, empty_trash());
+  // It creates nothing, so that it works on a full disk. A mount point or an immutable file can make
+  // an earlier directory stay.
+  std::string trash;
+  for (int number = 0; trash.empty() || os::exists(trash); ++number)
+    trash = directory_ + "/" + kTrashPrefix + std::to_string(number);
   ES_CHECK(os::rename_durably(directory_of(name), trash));
-  if (const Status removed = os::remove_tree(trash); !removed.ok())
-    return Error{Errc::kIo, "files of volume " + name + " remain in " + trash + ": " +
-                                removed.error().message};
-  return static_cast<uint64_t>(std::max(os::disk_space(directory_).available_bytes, before) -
-                               before);
+  return trash;
 }
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,

@@ -67,10 +67,11 @@ class VolumeStore {
   Status set_aside(const std::string& name, const std::string& new_name, const SetAside& why) const;
   // Turns each anonymous volume into a named one, so that it outlives its task.
   Status keep_anonymous() const;
-  // Returns the number of bytes that were freed.
-  Result<uint64_t> remove(const std::string& name) const;
-  // Completes earlier removals, as far as possible. Returns a free path for the next one.
-  Result<std::string> empty_trash() const;
+  // Removes the volume at once, and returns the directory that now has its files; empty: there was none.
+  Result<std::string> discard(const std::string& name) const;
+  // Deletes those directories, and what earlier calls have left, as far as possible. That takes minutes for a
+  // large volume, so another thread may call it beside the other functions. Returns the bytes that were freed.
+  Result<uint64_t> empty_trash(const std::vector<std::string>& directories = {}) const;
 
   // Creates the volume of the mount if necessary, merges its content into it, and fills an empty one
   // from `rootfs`, in which nothing may run yet. Returns the bind mount that gives it to a container, with the labels and

@@ -8,11 +8,6 @@ namespace es::client::backup {
 
 namespace {
 
-// For all volumes of a group, on a manager.
-constexpr size_t kMaxCheckedBytes = 3 * mirrors::kMaxIndexBytes;
-// A volume that has passed the check fits, even if each block of its index was written alone.
-constexpr size_t kMaxReplayedBytes = kMaxCheckedBytes + 4 * mirrors::kMaxIndexBytes;
-
 Error malformed_snapshot() { return invalid("the data from its node is malformed"); }
 
 }  // namespace
@@ -55,14 +50,10 @@ Status SnapshotReplay::add_change(mirrors::LocatedRecord next) {
     return {};
   }
   if (!volume.tree) return {};
-  size_t memory_bytes = 0;
-  for (const auto& [name, member] : volumes_)
-    memory_bytes += member.merge_record.size() + (member.tree ? member.tree->memory_bytes() : 0);
-  if (memory_bytes > (purpose_ == Purpose::kCheck ? kMaxCheckedBytes : kMaxReplayedBytes))
-    return over_limit("these volumes have more than about 600,000 files together");
   if (record.kind == mirrors::Record::kMergeRecord) {
-    volume.merge_record += record.data;
-    return volume.merge_record.size() > layers::kMaxFileListBytes ? malformed_snapshot() : Status();
+    if (purpose_ != Purpose::kCheck) volume.merge_record += record.data;
+    volume.merge_record_bytes += record.data.size();
+    return volume.merge_record_bytes > layers::kMaxFileListBytes ? malformed_snapshot() : Status();
   }
   std::optional<WriteLocation> location;
   if (purpose_ != Purpose::kCheck) location = {purpose_ == Purpose::kReadBase, next.frame};

@@ -17,7 +17,8 @@ class SnapshotReplay {
   struct Volume {
     // The caller sets this to the files before the first record. Without it, changes are skipped.
     std::optional<SavedTree> tree = {};
-    std::string merge_record = {};
+    std::string merge_record = {};  // empty for a check
+    size_t merge_record_bytes = 0;
     // Set if the volume is a tar archive: the position of its first mirrors::Record::kArchiveData.
     std::optional<uint64_t> archive_position = {};
   };
@@ -31,6 +32,7 @@ class SnapshotReplay {
 
   // Errors, which are final: kInvalid; kLimit; kUnavailable with the reason that the node has sent.
   Status add(mirrors::LocatedRecord next);
+  bool is_committed() const { return stage_ == Stage::kCommitted; }
   // Call this after the last record. It makes the checks of an import that need no disk, and uses the
   // trees up. Returns PartEnd::ranges. Errors: kInvalid, kLimit.
   Result<Ranges> finish_check();
@@ -48,7 +50,7 @@ class SnapshotReplay {
   std::map<std::string, Volume>::iterator selected_ = volumes_.end();
   Stage stage_ = Stage::kChanges;
   Ranges indexes_;
-  size_t indexed_files_ = 0;  // in the current index
+  uint64_t indexed_files_ = 0;  // in the current index
   std::string last_indexed_path_;
 };
 

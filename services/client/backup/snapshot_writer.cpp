@@ -1,7 +1,5 @@
 #include "services/client/backup/snapshot_writer.h"
 
-#include "platform/linux/mirrors/archive_changes.h"
-
 namespace es::client::backup {
 
 SnapshotWriter::SnapshotWriter(BackupWriter& out, const Part& part)
@@ -22,19 +20,10 @@ Status SnapshotWriter::check(std::string_view bytes) {
   for (parser_.add(bytes);;) {
     ES_TRY(std::optional<mirrors::LocatedRecord> next, parser_.next());
     if (!next) return {};
-    ES_CHECK(check_archive(next->record));
+    if (next->record.kind == mirrors::Record::kArchive)
+      return invalid("it is too large for the version of its node; upgrade that");
     ES_CHECK(replay_.add(*std::move(next)));
   }
-}
-
-Status SnapshotWriter::check_archive(const mirrors::Record& record) {
-  if (record.kind == mirrors::Record::kArchive) {
-    ES_TRY(os::SocketPair pipe, os::socket_pair(os::Blocking::kYes));
-    archive_.emplace(mirrors::check_volume_archive, std::move(pipe));
-  }
-  if (record.kind != mirrors::Record::kArchiveData || !archive_) return {};
-  archive_->add(record.data);
-  return record.data.empty() ? archive_->finish() : Status();
 }
 
 Status SnapshotWriter::finish(const Status& received, const std::string& damage) {

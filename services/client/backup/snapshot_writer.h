@@ -4,7 +4,6 @@
 
 #include "services/client/backup/backup_writer.h"
 #include "services/client/backup/snapshot_replay.h"
-#include "services/client/backup/stream_check.h"
 
 namespace es::client::backup {
 
@@ -23,13 +22,11 @@ class SnapshotWriter {
 
  private:
   Status check(std::string_view bytes);
-  Status check_archive(const mirrors::Record& record);
 
   BackupWriter& out_;
   const Part& part_;
   mirrors::RecordParser parser_;
   SnapshotReplay replay_;
-  std::optional<StreamCheck> archive_;  // while a volume arrives as an archive
   bool has_begun_ = false;
   Status written_;
   Status checked_;

@@ -170,12 +170,8 @@ Result<http::Response> ArchiveUpload::run() {
 }  // namespace
 
 Result<os::FileHandle> open_temporary_file() {
-  const char* variable = std::getenv("TMPDIR");
-  const std::string directory = variable != nullptr && *variable != '\0' ? variable : "/var/tmp";
-  std::string path = directory + "/edgeswarm-XXXXXX";
-  os::FileHandle file(mkostemp(path.data(), O_CLOEXEC));
-  if (!file) return os::os_error("cannot create a file in " + directory + " (see TMPDIR)");
-  unlink(path.c_str());
+  Result<os::FileHandle> file = os::create_unnamed_file(os::temporary_directory());
+  if (!file.ok()) return Error{Errc::kIo, file.error().message + " (see TMPDIR)"};
   return file;
 }
 

@@ -34,8 +34,6 @@ Status print_load_response(const Console& console, std::string_view lines, bool 
   return {};
 }
 
-namespace {
-
 Status download_to(const std::string& endpoint, const std::string& target, int file) {
   Status written;
   bool has_begun = false;
@@ -52,8 +50,6 @@ Status download_to(const std::string& endpoint, const std::string& target, int f
   return unavailable("the archive is incomplete: " + response.error().message +
                      "; see the log of the daemon on its node");
 }
-
-}  // namespace
 
 Status download_archive(const std::string& endpoint, const std::string& target,
                         const std::string& path) {

@@ -21,6 +21,8 @@ http::ClientRequest load_request(bool quiet);
 // reports an error; kInvalid if it is not JSON.
 Status print_load_response(const Console& console, std::string_view lines, bool quiet);
 
+// GETs `target`, and writes the body to `file`. Errors: those of EngineClient::request(); kIo.
+Status download_to(const std::string& endpoint, const std::string& target, int file);
 // GETs `target`. Replaces `path` atomically and durably, because it may be on a USB stick that is
 // about to be unplugged; empty: standard output. Errors: those of EngineClient::request(); kInvalid;
 // kIo.

@@ -24,8 +24,8 @@ namespace {
 constexpr Duration kBackupClockInterval = seconds(30);
 // For a barrier or a record that has failed.
 constexpr Duration kBackupCommitInterval = seconds(5);
-// Ends a run that hangs. Enough to write and to read back 100 GB at 100 Mbit/s, and to spare.
-constexpr Duration kBackupTimeout = hours(12);
+// Ends a run that hangs. Enough to write and to read back 1 TB at 100 Mbit/s, and to spare.
+constexpr Duration kBackupTimeout = hours(72);
 constexpr int kBackupNiceness = 10;
 
 static_assert(wire::kBackupOrderFd == runtime::kFirstPassedFd);
@@ -105,8 +105,8 @@ void BackupRunner::start(const BackupSchedule& due) {
   log_.info("backup started", {{"reason", due.is_requested ? "requested" : "scheduled"}});
   revision_ = due.revision;
   outcome_.reset();
-  const wire::BackupOrder order{due.spec, due.passphrase,
-                                config::socket_in(node_.settings.run_dir)};
+  const wire::BackupOrder order{due.spec, due.passphrase, config::socket_in(node_.settings.run_dir),
+                                node_.settings.data_dir};
   job_ = jobs_.start<BackupRun>(
       [order](const loop::Job& job) { return run_backup_process(order, job.cancellation()); },
       [this, began = node_.loop.now()](Result<BackupRun> run) {

@@ -69,8 +69,8 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive) {
   headers.push_back({"Content-Type", "application/x-tar"});
-  for (;;) {
-    ES_TRY(const std::string_view chunk, archive.next());
+  for (layers::JoinedChunks chunks(archive);;) {
+    ES_TRY(const std::string_view chunk, chunks.next());
     if (chunk.empty()) return {};
     ES_CHECK(send_chunk(job, call, headers, chunk));
   }

@@ -7,6 +7,7 @@
 #include "core/model/label_registry.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
+#include "platform/linux/mirrors/snapshot_sender.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
@@ -115,13 +116,37 @@ Status send_tree(const loop::Job& job, const api::Call& call, const layers::Root
   return send_archive(job, call, {}, archive);
 }
 
-// Tasks cannot stay frozen until a client has read everything, so their volume is copied first.
+// What ?in-use= asks for if a task runs with the volume. Tasks cannot stay frozen until a client has read
+// everything, so without it, the volume is copied first.
+constexpr std::string_view kRefuseInUse = "refuse";
+constexpr std::string_view kSnapshotInUse = "snapshot";
+
+Status export_snapshot(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                       const Volume& volume, const std::string& directory,
+                       mirrors::Writers& tasks) {
+  const auto sink = [&](std::string_view chunk) {
+    return send_chunk(job, *call, {{"Content-Type", "application/octet-stream"}}, chunk);
+  };
+  mirrors::SnapshotSender sender(sink, {}, {transfer.data_path + "/.."}, job.cancellation());
+  const auto send = [&]() -> Status {
+    ES_CHECK(sender.add_volume(volume.name, directory));
+    ES_CHECK(sender.send_in_use(tasks, transfer.directory));
+    return check_same_volume(job, call, volume);
+  };
+  return sender.finish(send(), false);
+}
+
 Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     std::optional<Duration> freeze_timeout) {
   ES_TRY(const Volume volume, find_volume(job, call, transfer.volume));
   ES_TRY(const std::string directory, directory_to_read(volume, transfer.data_path));
   ES_TRY(const layers::RootedDir root, layers::RootedDir::open(directory));
   const loop::Post& post = context_of(call).post;
+  const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
+  mirrors::FrozenTasks tasks(job, post, transfer.freezer, {volume.name},
+                             freeze_timeout.value_or(settings.freeze_timeout));
+  if (call->query("in-use") == kSnapshotInUse)
+    return export_snapshot(job, call, transfer, volume, directory, tasks);
   if (mirrors::FrozenTasks none(job, post, transfer.freezer, {volume.name}, {});
       none.pause().ok()) {
     return send_tree(job, *call, root, transfer.data_path, [&] {
@@ -129,12 +154,10 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
       return unused.ok() ? check_same_volume(job, call, volume) : unused;
     });
   }
+  if (call->query("in-use") == kRefuseInUse) return unsupported("a task runs with it");
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir copy, scratch.create_data());
-  const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
-  mirrors::FrozenTasks tasks(job, post, transfer.freezer, {volume.name},
-                             freeze_timeout.value_or(settings.freeze_timeout));
-  ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
+  ES_CHECK(mirrors::copy_volume(root, copy, scratch.path, tasks, job.cancellation()));
   ES_CHECK(check_same_volume(job, call, volume));
   return send_tree(job, *call, copy, transfer.data_path, [] { return Status(); });
 }
@@ -197,7 +220,7 @@ void export_volume(const CallPtr& call) {
                      self = call->membership.status().node](const loop::Job& job) -> Status {
     if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty())
       return export_local_mirror(job, call, *id, requested_pass_time(*call));
-    if (mirror) {
+    if (mirror && call->query("in-use") != kSnapshotInUse) {
       const Status sent = export_mirror(job, call, *mirror, self);
       if (sent.ok()) return sent;
       ES_TRY(const bool has_begun, job.call<bool>([&](const Done<bool>& done) {
@@ -208,8 +231,10 @@ void export_volume(const CallPtr& call) {
     }
     if (!transfer.node.empty()) {
       ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
-      ES_CHECK(transfer.forward(
-          request, *call, timeout ? "&freeze-ms=" + std::to_string(timeout->ms()) : "", nullptr));
+      ES_CHECK(transfer.forward(request, *call,
+                                "&in-use=" + http::percent_encode(call->query("in-use")) +
+                                    (timeout ? "&freeze-ms=" + std::to_string(timeout->ms()) : ""),
+                                nullptr));
       return send_archive(job, *call, {}, request);
     }
     Status sent = export_local(job, call, transfer, timeout);

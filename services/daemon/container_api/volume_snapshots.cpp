@@ -32,6 +32,7 @@ struct SnapshotPlan {
   // These are set if this node reads them.
   Labels data_paths = {};
   std::string spool_path = {};
+  mirrors::SnapshotHost host = {};
   std::weak_ptr<volumes::Freezer> freezer = {};
 };
 
@@ -97,6 +98,7 @@ Result<SnapshotPlan> plan_snapshot(const CallPtr& call) {
   for (const std::string& name : plan.volumes)
     plan.data_paths[name] = runtime->volumes().data_path(name);
   plan.spool_path = runtime->volumes().new_transfer_path();
+  plan.host = {runtime->volumes().directory_of(""), call->host.description().boot.id};
   plan.freezer = runtime->freezer().weak();
   return plan;
 }
@@ -104,11 +106,11 @@ Result<SnapshotPlan> plan_snapshot(const CallPtr& call) {
 Status snapshot_mirror(const loop::Job& job, const CallPtr& call, const SnapshotPlan& plan,
                        mirrors::SnapshotSender& sender) {
   ES_TRY(const MirrorHolds holds, hold_mirrors(job, call, plan.mirrors, plan.pass_time));
-  // Before the first byte, the owner can still stand in. The card may also fail while it is read.
-  ES_CHECK(check_mirrors(job, holds, true));
   for (const auto& [volume, hold] : holds) ES_CHECK(sender.add_volume(volume, hold->data_path));
+  // Before the first byte, the owner can still stand in. The card may also fail while it is read.
+  ES_CHECK(check_mirrors(job, holds, true, &sender));
   ES_TRY(const bool is_whole, sender.send_unused());
-  ES_CHECK(check_mirrors(job, holds, true));
+  ES_CHECK(check_mirrors(job, holds, true, &sender));
   return is_whole ? Status() : conflict("its mirror has changed while it was read");
 }
 
@@ -168,8 +170,8 @@ Status send_snapshot(const loop::Job& job, const CallPtr& call, SnapshotPlan pla
     return send_chunk(job, *call, {{"Content-Type", "application/octet-stream"}}, chunk);
   };
   if (!plan.node.empty()) return forward_snapshot(job, *call, plan, body, sink);
-  ES_TRY(mirrors::BaseIndexes bases, mirrors::read_base_indexes(body, plan.volumes));
-  mirrors::SnapshotSender sender(sink, std::move(bases), job.cancellation());
+  ES_TRY(mirrors::BaseIndexes bases, mirrors::read_base_indexes(body, plan.volumes, plan.host));
+  mirrors::SnapshotSender sender(sink, std::move(bases), plan.host, job.cancellation());
   return sender.finish(plan.mirrors.empty() ? snapshot_owner(job, call, plan, sender)
                                             : snapshot_mirror(job, call, plan, sender));
 }

@@ -5,6 +5,7 @@
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "platform/linux/mirrors/comparison.h"
+#include "platform/linux/mirrors/snapshot_sender.h"
 
 namespace es::daemon::container_api {
 
@@ -94,12 +95,19 @@ Result<MirrorHolds> hold_mirrors(const loop::Job& job, const CallPtr& call, cons
   return Error{Errc::kTimeout, "no pass has reached its mirror"};
 }
 
-Status check_mirrors(const loop::Job& job, const MirrorHolds& holds, bool compares) {
+Status check_mirrors(const loop::Job& job, const MirrorHolds& holds, bool compares,
+                     const mirrors::SnapshotSender* snapshot) {
   for (const auto& [volume, hold] : holds) {
     Result<std::string> path = std::string();
     if (compares) {
       const auto root = layers::RootedDir::open(hold->data_path);
-      path = root.ok() ? mirrors::first_difference(*root, *hold->owner_index, job.cancellation())
+      const auto is_saved = [snapshot, &name = volume](const std::string& file,
+                                                       const mirrors::Entry& found) {
+        return snapshot != nullptr && snapshot->is_saved(name, file, found);
+      };
+      const std::lock_guard lock(hold->index_mutex);
+      path = root.ok() ? mirrors::first_difference(*root, *hold->owner_index, is_saved,
+                                                   job.cancellation())
                        : root.error();
     }
     if (hold->is_broken) return conflict("its mirror was promoted or removed meanwhile");

@@ -4,6 +4,10 @@
 
 #include "services/daemon/container_api/container_api.h"
 
+namespace es::mirrors {
+class SnapshotSender;
+}
+
 namespace es::daemon::container_api {
 
 Error no_runtime();
@@ -37,7 +41,9 @@ using MirrorHolds = std::map<std::string, std::shared_ptr<mirrors::LocalMirrors:
 Result<MirrorHolds> hold_mirrors(const loop::Job& job, const CallPtr& call, const MirrorIds& ids,
                                  std::optional<Instant> since);
 // Errors: kConflict if a hold has broken. With `compares`, which needs a `since` above, also kCorrupt
-// unless the disk has what the owner's hashes say.
-Status check_mirrors(const loop::Job& job, const MirrorHolds& holds, bool compares);
+// unless the disk has what the owner's hashes say. Of the files that `snapshot` will not read, only the
+// names and sizes are compared; it may be null.
+Status check_mirrors(const loop::Job& job, const MirrorHolds& holds, bool compares,
+                     const mirrors::SnapshotSender* snapshot = nullptr);
 
 }  // namespace es::daemon::container_api

@@ -25,6 +25,8 @@ class LogSource {
   wire::LogBatch next_batch(const std::string& directory, bool has_ended);
   // The last batch was empty only because the lines that it has read were not requested.
   bool is_searching() const { return is_searching_; }
+  // It follows the log, and has reached its end at least once.
+  bool was_caught_up() const { return was_caught_up_; }
 
  private:
   explicit LogSource(const wire::LogRequest& request) : request_(request) {}

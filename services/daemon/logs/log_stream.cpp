@@ -14,6 +14,10 @@ constexpr size_t kMaxRecordBytes = 4096;
 // The memory for decoding one batch. A batch of empty lines needs the most.
 constexpr size_t kMaxBatchMemoryBytes = 4 * wire::kStreamWindowBytes;
 
+// After a write, more lines may join the batch for so long. A task that writes 20 MB/s fills a tenth of a
+// file of its log meanwhile.
+constexpr Duration kBatchDelay = milliseconds(5);
+
 // Another node's data is not trusted. Returns nothing for a batch that no task can have written.
 std::optional<wire::LogBatch> decode_batch(std::string_view bytes) {
   wire::Budget budget(kMaxBatchMemoryBytes);
@@ -37,10 +41,18 @@ bool LogSender::receive(const wire::StreamSegment& segment) {
   return true;
 }
 
+void LogSender::on_write() {
+  if (std::exchange(is_waiting_, false)) timer_.after(kBatchDelay);
+}
+
 void LogSender::send_batch() {
+  // Before the files are read, so that no write falls between.
+  if (source_.was_caught_up()) watch_.await_write(directory_(), listener_);
+  is_waiting_ = false;
   // The task's state is read before its files, so that a later call reads what is written between.
   const wire::LogBatch batch = source_.next_batch(directory_(), has_task_ended_());
   if (batch.records.empty() && !batch.end && !batch.is_caught_up) {
+    is_waiting_ = true;
     // All senders wake at the same moments.
     const Duration until_next{kFollowInterval.ns - loop_.now().ns % kFollowInterval.ns};
     return timer_.after(source_.is_searching() ? milliseconds(1) : until_next);

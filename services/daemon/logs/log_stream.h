@@ -9,21 +9,23 @@
 #include <string>
 
 #include "services/daemon/logs/log_source.h"
+#include "services/daemon/logs/log_watch.h"
 #include "services/daemon/streams/stream_relay.h"
 
 namespace es::daemon {
 
-// How often the files of a followed task are checked for new output. This is the longest delay of a
-// line, at five wake-ups per second.
+// How often the files of a followed task are checked without a word from the LogWatch, as for
+// the end of the task.
 constexpr Duration kFollowInterval = milliseconds(200);
 
 class LogSender final : public StreamEndpoint {
  public:
   // `directory` returns where the task's log is, which may change when the task starts.
   // `has_task_ended` returns true if no more output will be written.
-  LogSender(loop::Loop& loop, LogSource source, std::function<std::string()> directory,
-            std::function<bool()> has_task_ended)
+  LogSender(loop::Loop& loop, LogWatch& watch, LogSource source,
+            std::function<std::string()> directory, std::function<bool()> has_task_ended)
       : loop_(loop),
+        watch_(watch),
         source_(std::move(source)),
         directory_(std::move(directory)),
         has_task_ended_(std::move(has_task_ended)) {}
@@ -35,8 +37,10 @@ class LogSender final : public StreamEndpoint {
 
  private:
   void send_batch();
+  void on_write();
 
   loop::Loop& loop_;
+  LogWatch& watch_;
   LogSource source_;
   const std::function<std::string()> directory_;
   const std::function<bool()> has_task_ended_;
@@ -44,6 +48,9 @@ class LogSender final : public StreamEndpoint {
   size_t unacknowledged_bytes_ = 0;
   bool has_ended_ = false;
   loop::Timer timer_{loop_, [this] { send_batch(); }};
+  bool is_waiting_ = false;  // for output
+  const std::shared_ptr<LogWatch::Listener> listener_ =
+      std::make_shared<LogWatch::Listener>([this] { on_write(); });
 };
 
 class LogReceiver final : public StreamEndpoint {

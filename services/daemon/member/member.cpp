@@ -42,7 +42,7 @@ Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) 
     return local == nullptr || is_terminal(local->status.state);
   };
   return {std::make_shared<LogSender>(
-      ports_.loop, std::move(source),
+      ports_.loop, log_watch_, std::move(source),
       [this, task = request.task] { return ports_.runtime.log_directory(task); }, has_ended)};
 }
 

@@ -18,6 +18,7 @@
 #include "services/daemon/host/device_monitor.h"
 #include "services/daemon/logs/log_saver.h"
 #include "services/daemon/logs/log_stream.h"
+#include "services/daemon/logs/log_watch.h"
 #include "services/daemon/member/certificate_signer.h"
 #include "services/daemon/member/loop_clock.h"
 #include "services/daemon/member/member_statistics.h"
@@ -134,6 +135,7 @@ class Member final : private driver::Host {
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;
+  LogWatch log_watch_{ports_.loop};
   MemberOptions options_;
   LoopClock clock_;
   RootfsCache images_{ports_.loop, ports_.images, [this](TaskId task) { return find_task(task); }};

@@ -196,13 +196,16 @@ class Adoption {
                           name + "`");
     const Result<layers::RootedDir> root = layers::RootedDir::open(source);
     if (!root.ok()) return precondition(root.error().message + "; run this command as root");
-    ES_TRY(const mirrors::Entries entries, mirrors::scan_tree(*root, {}, never_));
-    for (const auto& [path, entry] : entries) {
-      if (struct stat info{};
-          entry.type != mirrors::kHardLink && lstat((source + "/" + path).c_str(), &info) == 0)
-        volume_bytes_ += static_cast<uint64_t>(info.st_blocks) * 512;
+    for (mirrors::TreeWalk files(*root,
+                                 std::make_shared<mirrors::Spill>(os::temporary_directory()));
+         ;) {
+      ES_TRY(const mirrors::WalkedFile* const file, files.next());
+      if (file == nullptr) break;
+      const uint64_t names =
+          S_ISDIR(file->info.st_mode) ? 1 : std::max<uint64_t>(file->info.st_nlink, 1);
+      volume_bytes_ += static_cast<uint64_t>(file->info.st_blocks) * 512 / names;
+      ++file_count_;
     }
-    file_count_ += entries.size();
     volumes_[name] = source;
     return {};
   }

@@ -157,7 +157,7 @@ Status DirectoryCopy::copy_group(const volumes::VolumeStore& store, const Part& 
     return snapshot.write(bytes) ? Status() : unavailable("cannot write the backup");
   };
   const os::Cancellation never;
-  mirrors::SnapshotSender sender(sink, {}, never);
+  mirrors::SnapshotSender sender(sink, {}, {os::temporary_directory()}, never);
   const auto send = [&]() -> Status {
     const crypto::Digest before = change_times_of(store, part);
     for (const SavedVolume& volume : part.volumes)

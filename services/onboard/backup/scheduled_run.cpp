@@ -154,6 +154,7 @@ int run_scheduled_backup() {
   const Result<std::string> message = parent.receive();
   const auto order = message.ok() ? wire::decode<wire::BackupOrder>(*message) : message.error();
   if (!order.ok()) return kExitFailure;
+  setenv("TMPDIR", order->data_dir.c_str(), 1);  // the system's own directory may be in memory
   BackupRun run;
   Console console = system_console();
   console.is_terminal = false;

@@ -227,6 +227,14 @@ def test_consistent_while_written(lab, writer, archive):
     lab["m1"].expect_refusal("volume busy is bound to w1", "volume", "import", "busy", archive)
 
 
+def test_plain_request_gets_an_archive(lab, writer):
+    """A client that knows no snapshots gets the archive of a volume in use from a copy on its board."""
+    status, body = lab["m1"].request("GET", "/edgeswarm/v1/volumes/busy/export", timeout=300)
+    with tarfile.open(fileobj=io.BytesIO(body.encode())) as tar:
+        assert status == 200 and tar.getmember("./a").size - tar.getmember("./z").size in (0, 1)
+    wait_for("the removal of the copy", lambda: leftovers(lab["w1"]) == [])
+
+
 def test_freeze_timeout_of_the_cluster(lab, writer):
     """An export obeys the timeout that `volume update` has set."""
     manager = lab["m1"]

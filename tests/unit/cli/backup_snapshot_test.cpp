@@ -10,6 +10,7 @@
 #include "services/client/backup/snapshot_writer.h"
 #include "tests/unit/cli/memory_backup.h"
 #include "tests/unit/linux_mirrors/trees.h"
+#include "tests/unit/skip.h"
 
 namespace es::client::backup {
 namespace {
@@ -49,7 +50,7 @@ struct SavedGroup final : mirrors::Writers {
     };
     const os::Cancellation never;
     mirrors::SnapshotSender sender(
-        sink, mirrors::read_base_indexes(request, {"data", "wal"}).value(), never);
+        sink, mirrors::read_base_indexes(request, {"data", "wal"}, host).value(), host, never);
     REQUIRE((sender.add_volume("data", data).ok() && sender.add_volume("wal", wal).ok()));
     REQUIRE(snapshot.finish(sender.finish(sender.send_in_use(*this, spool + "/file")), {}).ok());
     REQUIRE(out.finish().ok());
@@ -74,6 +75,7 @@ struct SavedGroup final : mirrors::Writers {
   const std::string data = directory.make("data");
   const std::string wal = directory.make("wal");
   const std::string spool = directory.make("spool");
+  mirrors::SnapshotHost host{spool, 1};
   std::function<void()> before_pause = [] {};
   std::function<void()> while_reader_waits = [] {};
   Status resumed;
@@ -116,6 +118,59 @@ TEST_CASE("a differential file has the changed blocks, and no data of a renamed 
   CHECK(group.restored(difference) == group.at_instant);
 }
 
+TEST_CASE("slow: a differential file reads only the files that have changed, except after a boot") {
+  Prng random(1);
+  SavedGroup group;
+  mirrors::write_at(group.data + "/film", 0, mirrors::noise(random, 5'000'000));
+  const os::FileHandle directory(open(group.data.c_str(), O_RDONLY));
+  if (skipped_unless(mirrors::has_reliable_change_times(directory.get()),
+                     "this file system has no reliable ctime"))
+    return;
+  const auto is_trusted = [](const SharedBackup& full) {
+    const auto index = full->open(full->parts()[1], full->parts()[1].end.ranges.at("data"));
+    for (mirrors::RecordReader records(*index);;) {
+      const mirrors::Record record = records.next().value().record;
+      if (record.path == "film") return record.changed_at != WallTime();
+    }
+  };
+  SharedBackup full = group.back_up(nullptr);
+  while (!is_trusted(full)) full = group.back_up(nullptr);
+  const auto read_bytes = [] {
+    return std::stoull(os::read_small_file("/proc/thread-self/io").value().substr(7));
+  };
+  for (const uint64_t boot : {1u, 3u}) {
+    group.host.boot = boot;
+    mirrors::write_at(group.wal + "/1", 0, mirrors::noise(random, 100));
+    const auto before = read_bytes();
+    const SharedBackup difference = group.back_up(full);
+    CHECK((read_bytes() - before < 4'000'000) == (boot == 1));
+    CHECK(group.restored(difference) == group.at_instant);
+  }
+}
+
+TEST_CASE("an earlier file opens that has a large volume as an archive") {
+  using Record = mirrors::Record;
+  SavedGroup group;
+  mirrors::write_at(group.data + "/table", 0, "rows");
+  const layers::RootedDir root = layers::RootedDir::open(group.data).value();
+  mirrors::VolumeArchive archive(root, [] { return Status(); });
+  const std::string tar = layers::read_all(archive, 1 << 20).value();
+  for (const bool is_whole : {true, false}) {
+    std::string file;
+    BackupWriter out = begin_backup(file, nullptr);
+    REQUIRE(out.begin_part({.kind = PartKind::kVolumes, .volumes = {{"db"}}}).ok());
+    const std::string data = tar.substr(0, tar.size() - (is_whole ? 0 : 1'024));
+    for (const Record& record : {Record{Record::kSnapshotVolume, "db"}, Record{Record::kArchive},
+                                 Record{.kind = Record::kArchiveData, .data = data},
+                                 Record{Record::kArchiveData}, Record{Record::kCommit}})
+      REQUIRE(out.write(mirrors::frame(record)).ok());
+    REQUIRE((out.end_part({}).ok() && out.finish().ok()));
+    const std::string restored = SavedGroup::restored(verified(file).value());
+    CHECK((is_whole ? restored == mirrors::describe_tree(group.data)
+                    : restored.ends_with("its end is missing")));
+  }
+}
+
 TEST_CASE("a frozen round that exceeds the memory waits on the disk, and not for the reader") {
   Prng random(1);
   SavedGroup group;
@@ -154,7 +209,7 @@ TEST_CASE("a snapshot that could not be restored is an error of its part") {
       {{select, create, {Record::kWrite, "file", "", 0, 0, 1, "x"}, commit}, "does not fit"},
       {{select, {Record::kCreate, "link", "gone", mirrors::kHardLink}, commit}, "does not fit"},
       {{select, create, commit, index, {Record::kDone}}, "malformed"},
-      {{select, {Record::kArchive}, {Record::kArchiveData}, commit}, "its end is missing"}};
+      {{select, {Record::kArchive}, {Record::kArchiveData}, commit}, "upgrade that"}};
   for (const auto& [records, fault] : cases) {
     std::string file;
     BackupWriter out = begin_backup(file, nullptr);
@@ -170,7 +225,7 @@ TEST_CASE("a snapshot that could not be restored is an error of its part") {
 
 TEST_CASE("slow: an import takes more directories than it can keep in memory") {
   constexpr size_t kParentBytes = 4'000;
-  constexpr size_t kCount = mirrors::kMaxIndexBytes / kParentBytes + 100;
+  constexpr size_t kCount = mirrors::kMaxWaitingDirectoryBytes / kParentBytes + 100;
   SavedTree tree;
   std::string parent;
   for (size_t number = 0; number < kCount; ++number) {
@@ -181,7 +236,8 @@ TEST_CASE("slow: an import takes more directories than it can keep in memory") {
   }
   size_t finished = 0;
   const auto count = [&](const mirrors::Record&) { return ++finished, Status(); };
-  CHECK(mirrors::read_changes(*std::move(tree).into_archive({}, nullptr), nullptr, count).ok());
+  const auto no_data = [](const WriteLocation&) { return Result<const mirrors::Record*>(nullptr); };
+  CHECK(mirrors::read_changes(*std::move(tree).into_archive({}, no_data), nullptr, count).ok());
   CHECK(finished == kCount + 1);
 }
 

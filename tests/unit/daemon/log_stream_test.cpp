@@ -40,7 +40,7 @@ struct LogFixture {
       ES_TRY(LogSource source, LogSource::open(request, directory, std::nullopt));
       ++requests;
       return {std::make_shared<LogSender>(
-          loop, std::move(source), [this] { return directory; }, [] { return false; })};
+          loop, watch, std::move(source), [this] { return directory; }, [] { return false; })};
     };
     return std::make_unique<StreamRelay>(StreamRelay::Ports{loop,
                                                             self,
@@ -118,6 +118,7 @@ struct LogFixture {
   size_t lines = 0;
   std::vector<std::string> ends;  // the error of each stream that has ended
   loop::Loop loop;
+  LogWatch watch{loop};
   std::unique_ptr<StreamRelay> reader = relay_of(kReader);
   std::unique_ptr<StreamRelay> owner = relay_of(kOwner);
 };

@@ -18,8 +18,8 @@ struct RebootedTree : MirroredTree {
     settling_delay = {};
     write_at(source + "/table", 0, std::string(kBlockBytes, '\0') + std::string(kBlockBytes, 'a'));
     for (int i = 0; i < 2; ++i) REQUIRE(pass() == "ok");
-    is_skipped =
-        skipped_unless(index.entries["table"].is_settled, "this file system has no reliable ctime");
+    is_skipped = skipped_unless(index.files.find("table")->is_settled,
+                                "this file system has no reliable ctime");
     REQUIRE(group.recover(cancellation).ok());
     index = {};
   }

@@ -25,7 +25,7 @@ bool settle(MirroredTree& tree, const std::string& name) {
   tree.settling_delay = milliseconds(30);  // above a tick of the kernel
   for (const Instant end = os::steady_now() + seconds(2); os::steady_now() < end;) {
     REQUIRE(tree.pass() == "ok");
-    if (tree.index.entries.at(name).is_trusted) return true;
+    if (tree.index.files.find(name)->is_trusted) return true;
   }
   return false;
 }
@@ -215,13 +215,21 @@ TEST_CASE("a mirror never fills its disk") {
   const std::string disk = tree.directory.path() + "/disk";
   REQUIRE(mount("tmpfs", disk.c_str(), "tmpfs", 0, "size=8m") == 0);
   write_at(tree.source + "/file", 0, noise(random, 9 << 20));
+  CHECK(tree.pass().find("for 2 files, but the disk is almost full") != std::string::npos);
+  CHECK(std::filesystem::is_empty(tree.mirror.data_path()));
+
+  std::filesystem::resize_file(tree.source + "/file", 3 << 20);
+  tree.writers.before_pause = [&] {
+    write_at(tree.source + "/file", 3 << 20, noise(random, 6 << 20));
+  };
   CHECK(tree.pass().find("the disk is almost full") != std::string::npos);
+  tree.writers.before_pause = nullptr;
   CHECK(!tree.is_complete());
   CHECK(std::filesystem::space(disk).available >= (8 << 20) / 20);
 
   std::filesystem::resize_file(tree.source + "/file", 3 << 20);
   CHECK(tree.pass() == "ok");
-  CHECK(tree.sent_bytes < 1'000);  // the first attempt has brought it
+  CHECK(tree.sent_bytes < 1'000);  // the last attempt has brought it
   const std::string previous = tree.copy();
   // The first does not fit into the journal. The second does, but cannot be applied.
   for (const std::string& more : {noise(random, 6 << 20), std::string(6 << 20, 'x')}) {

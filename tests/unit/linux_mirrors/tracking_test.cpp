@@ -135,18 +135,19 @@ TEST_CASE("slow: each write is tracked, or the tracker knows that it has lost tr
   alignas(4'096) const char page[4'096] = {};
   ChangeTracker tracker;
   Entry entry;
+  Layout layout;
   entry.size = kMinTrackedFileBytes;
   int writes = 0;
   int tracked = 0;
   for (const Instant end = os::steady_now() + seconds(15); os::steady_now() < end; ++writes) {
-    const auto changes = tracker.examine(file.get(), entry.size, entry);
+    const auto changes = tracker.examine(file.get(), entry.size, entry, layout);
     if (skipped_unless(changes && changes->epoch != 0,
                        "writes cannot be tracked: " + tracker.end_pass(true)))
       return;
     REQUIRE_FALSE(changes->ranges.empty());
     tracked += changes->is_tracked;
     entry.epoch = changes->epoch;
-    entry.content = std::make_shared<const Content>(Content{{}, changes->mappings});
+    layout = {changes->mappings};
     for (int i = 0; i < 2; ++i) tracker.begin_round({});  // these calls forget the last write
     tracker.end_round();
     tracker.end_pass(true);

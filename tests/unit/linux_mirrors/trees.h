@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/base/prng.h"
+#include "platform/linux/mirrors/change_tracker.h"
 #include "platform/linux/mirrors/pass_receiver.h"
 #include "platform/linux/mirrors/pass_sender.h"
 #include "platform/linux/os/file.h"
@@ -198,7 +199,7 @@ struct MirroredTree {
   uint64_t comparison = 0;
   bool is_recovered = false;
   std::string stamp_directory;
-  BootDirectories at_boot;
+  std::shared_ptr<const BootDirectories> at_boot;
   SentPass sent;  // of the last pass that has succeeded
   uint64_t sent_bytes = 0;
   ReceivedPass received;

@@ -110,9 +110,9 @@ TEST_CASE("manual changes in one volume block neither it nor others") {
   const std::string point = disk.make("volumes/db/_data/point");
   REQUIRE(mount("tmpfs", point.c_str(), "tmpfs", 0, nullptr) == 0);
   const int mounted = open(point.c_str(), O_PATH);
-  CHECK(!disk.store.remove("db").ok());
+  CHECK(!disk.store.empty_trash({disk.store.discard("db").value()}).ok());
   CHECK(disk.attach().ok());
-  CHECK(disk.store.remove("db").ok());
+  CHECK(disk.store.empty_trash({disk.store.discard("db").value()}).ok());
   CHECK(umount2(("/proc/self/fd/" + std::to_string(mounted)).c_str(), MNT_DETACH) == 0);
   close(mounted);
   CHECK(disk.store.empty_trash().ok());
@@ -201,7 +201,7 @@ TEST_CASE("the directory of an abandoned volume with o=bind is not reused") {
   REQUIRE(disk.store.create(at("/mnt/usb")).ok());
   REQUIRE(disk.store.set_aside("db", "db.abandoned-1", {.original_name = "db"}).ok());
   CHECK(disk.store.create(at("/mnt/usb/")).error().code == Errc::kConflict);
-  REQUIRE(disk.store.remove("db.abandoned-1").ok());
+  REQUIRE(disk.store.discard("db.abandoned-1").ok());
   CHECK(disk.store.create(at("/mnt/usb")).ok());
 }
 

@@ -13,6 +13,7 @@
 #include "services/client/backup/saved_volumes.h"
 #include "services/client/backup/scheduled_files.h"
 #include "services/client/backup/summary.h"
+#include "services/client/backup/volume_export.h"
 #include "services/client/backup/volume_restore.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/passphrase.h"
@@ -128,15 +129,7 @@ Status restore_from_backup(const Call& call, const std::vector<std::string>& wor
 Result<std::unique_ptr<layers::ByteSource>> export_to_temporary_file(const Call& call,
                                                                      const std::string& volume) {
   ES_TRY(const os::FileHandle file, open_temporary_file());
-  bool is_written = true;
-  http::ClientRequest request;
-  request.target = "/edgeswarm/v1/volumes/" + path_escape(volume) + "/export";
-  request.on_body = [&](std::string_view chunk) {
-    return is_written = os::write_all(file.get(), chunk);
-  };
-  const auto response = EngineClient(call.endpoint).request(std::move(request));
-  if (!is_written) return Error{Errc::kIo, "cannot write a temporary file (see TMPDIR)"};
-  ES_CHECK(response);
+  ES_CHECK(backup::export_volume(call.endpoint, {volume}, file.get(), os::temporary_directory()));
   return std::unique_ptr<layers::ByteSource>(std::make_unique<layers::FilePart>(from_start(file)));
 }
 

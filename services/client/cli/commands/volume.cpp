@@ -2,16 +2,19 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
 #include "platform/linux/os/file.h"
+#include "services/client/backup/volume_export.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/format/object_list.h"
 #include "services/client/console/document.h"
+#include "services/client/console/output_file.h"
 #include "services/client/console/terminal.h"
 #include "services/client/engine/archives.h"
 #include "services/client/engine/change.h"
@@ -241,10 +244,16 @@ Result<int> volume_export(Call& call) {
     return syntax.usage_error("--mirror takes no --node; run it on that node");
   ES_TRY(const std::string mirror,
          takes_mirror ? choose_mirror(call, arguments[0]) : std::string());
-  ES_CHECK(download_archive(call.endpoint,
-                            "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/export" +
-                                query({{"node", node}, {"mirror", mirror}}),
-                            path));
+  // The disk that is to take the archive is the one that is known to have room.
+  struct stat info{};
+  const bool is_file = !path.empty() && (lstat(path.c_str(), &info) != 0 || S_ISREG(info.st_mode));
+  const size_t slash = path.rfind('/');
+  const std::string beside = slash == path.npos ? "." : path.substr(0, slash + 1);
+  const auto download = [&](int file) {
+    return backup::export_volume(call.endpoint, {arguments[0], node, mirror}, file,
+                                 is_file ? beside : os::temporary_directory());
+  };
+  ES_CHECK(path.empty() ? download(STDOUT_FILENO) : write_output_file(path, download));
   return kExitSuccess;
 }
 

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Measures passes, backups and exports of a volume with many files and of one with large files, beside rsync, restic and tar.
+
+A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. The peers have no network, and only restic
+encrypts. All caches are warm.
+"""
+import contextlib
+import glob
+import os
+import resource
+import subprocess
+import sys
+import threading
+import time
+
+from report import begin, row
+
+from lib.backup_disk import YEARLY, BackupDisk
+from lib.backups import key_flags
+from lib.card import mount_card
+from lib.lab import CACHE, Lab
+from lib.photo_library import add_photos, make_pass
+from lib.programs import shell
+
+FILES, LARGE_MB = (int(one) for one in (sys.argv[1:] + ["200000", "1000"][len(sys.argv) - 1:]))
+TIMEOUT_S = 3600
+TASK = "while usleep 20000; do [ -e /data/busy ] && read now idle </proc/uptime && echo $now >>/data/clock; done"
+PEER_ENVIRONMENT = {**os.environ, "RESTIC_PASSWORD": "a long passphrase",
+                    "LD_LIBRARY_PATH": f"{CACHE}/rsync/usr/lib/{os.uname().machine}-linux-gnu"}
+
+
+def processor_s(boards):
+    """With the children that have ended, both of the daemons and of this program."""
+    own = resource.getrusage(resource.RUSAGE_CHILDREN)
+    total = own.ru_utime + own.ru_stime
+    for board in boards:
+        with open(f"/proc/{board.pid}/stat") as file:
+            children_ticks = sum(map(int, file.read().rpartition(")")[2].split()[13:15]))
+        total += time.clock_gettime(~board.pid << 3 | 2) + children_ticks / os.sysconf("SC_CLK_TCK")  # the clock of that process
+    return total
+
+
+def anonymous_mib(board):
+    total = 0
+    with contextlib.suppress(OSError):
+        children = [one for path in glob.glob(f"/proc/{board.pid}/task/*/children") for one in open(path).read().split()]
+        for pid in (board.pid, *children):
+            total += sum(int(line.split()[1]) for line in open(f"/proc/{pid}/status") if line.startswith("RssAnon"))
+    return total / 1024
+
+
+class Meter(threading.Thread):
+    """Has the peak of memory on the board that needs most."""
+
+    def __init__(self, boards):
+        super().__init__(daemon=True)
+        self.boards, self.peak_mib = boards, 0
+        self.start()
+
+    def run(self):
+        while not time.sleep(0.05):
+            self.peak_mib = max(self.peak_mib, *map(anonymous_mib, self.boards))
+
+    def cost_s(self, work):
+        before = processor_s(self.boards)
+        work()
+        return processor_s(self.boards) - before
+
+    def peer_s(self, board, script):
+        before = processor_s(())
+        subprocess.run(board.machine.inside("sh", "-ec", script), env=PEER_ENVIRONMENT, check=True)
+        return processor_s(()) - before
+
+
+def measure(title, count, size_bytes, targets):
+    with Lab() as lab:
+        room_mib = count * max(size_bytes, 4_600) // 900_000 + 300
+        for name in ("m1", "w1", "w2"):
+            mount_card(lab.board(name), 3 * room_mib, inodes=3 * count + 20_000)
+        manager = lab.form(("m1",), ("w1", "w2"))
+        owner, holder = lab["w1"], lab["w2"]
+        holder_state = ("node", "update", "w2", "--availability")
+        manager.es(*holder_state, "pause")
+        manager.es("service", "create", "--name", "app", "--constraint", "node.role==worker", "--stop-grace-period", "0s",
+                   "--mount", "source=data,target=/data", *shell(TASK))
+        manager.es(*holder_state, "active")
+        source, copy = f"{owner.data_dir}/volumes/data/_data", f"{owner.data_dir}/copy"
+        seen = f"/proc/{owner.pid}/root{source}"
+        add_photos(seen, count, size_bytes)
+        owner.machine.run("sync", "-f", source)
+        disk = BackupDisk(manager, 2 * room_mib)
+        disk.mount()
+        meter = Meter(list(lab.boards.values()))
+        restic = f"{CACHE}/restic/usr/bin/restic -q --no-cache -r {copy}"
+        rsync = f"{CACHE}/rsync/usr/bin/rsync -aH --delete {source}/ {copy}"
+
+        def compare(name, work, script):
+            own_s, peer_s = meter.cost_s(work), meter.peer_s(owner, script)
+            row(f"{title}: {name}", own_s, "s", digits=2)
+            row(f"  against {os.path.basename(script.split()[0])}", own_s / peer_s, "x", targets.get(name), 2)
+
+        def to_nowhere(*words):
+            subprocess.run([lab.binary, "--run-dir", manager.run_dir, *words], stdout=subprocess.DEVNULL, check=True)
+
+        open(f"{seen}/busy", "w").close()
+        compare("first backup", lambda: manager.es("backup", "schedule", *key_flags(lab), "--no-images", "--node", "m1",
+                                                   "--dir", disk.mount_point, YEARLY, timeout=TIMEOUT_S),
+                f"{restic} init; {restic} backup {source}")
+        add_photos(f"{seen}/new", 20, 900)
+        compare("second backup", lambda: manager.es("backup", "run", timeout=TIMEOUT_S), f"{restic} backup {source}")
+        owner.machine.run("rm", "-r", copy, f"{source}/busy", timeout=TIMEOUT_S)
+        tar = f"tar -C {source} -c . | cat >/dev/null"
+        compare("export", lambda: to_nowhere("volume", "export", "data"), tar)
+        compare("cp", lambda: to_nowhere("cp", "app:/data", "-"), tar)
+        compare("first pass", lambda: make_pass(manager, holder, "data", TIMEOUT_S), rsync)
+        make_pass(manager, holder, "data")
+        os.unlink(f"{seen}/clock")
+        open(f"{seen}/busy", "w").close()
+        time.sleep(0.3)
+        compare("pass while a task appends", lambda: make_pass(manager, holder, "data"), rsync)
+        times = [float(one) for one in open(f"{seen}/clock").read().split()]
+        row(f"{title}: freeze", max(later - earlier for earlier, later in zip(times, times[1:])), "s", 0.25, 2)
+        manager.es("volume", "move", "data", "w2", timeout=TIMEOUT_S)
+        manager.es("volume", "restore", *key_flags(lab), disk.files("*.backup")[-1].name, "data", timeout=TIMEOUT_S)
+        row(f"{title}: memory, with a move and a restore", meter.peak_mib, "MiB", 64)
+
+
+begin("Large volumes")
+if FILES:
+    measure(f"{FILES:,} files", FILES, 900, {"first backup": 0.5, "second backup": 0.5, "export": 5, "cp": 3, "first pass": 1.3,
+                                            "pass while a task appends": 0.25})
+if LARGE_MB:
+    measure(f"{LARGE_MB:,} MB", LARGE_MB // 10, 10_000_000, {"first backup": 0.8, "second backup": 1, "first pass": 1.2})
