@@ -14,6 +14,16 @@
 
 namespace es::mirrors {
 
+// A `struct file_handle` with its bytes.
+struct KernelHandle {
+  uint32_t size = MAX_HANDLE_SZ;
+  int type = 0;
+  std::array<unsigned char, MAX_HANDLE_SZ> bytes = {};
+  auto operator<=>(const KernelHandle&) const = default;
+
+  file_handle* get() { return reinterpret_cast<file_handle*>(this); }
+};
+
 namespace {
 
 constexpr uint64_t kEntryEvents = FAN_CREATE | FAN_DELETE | FAN_MOVE;
@@ -26,16 +36,6 @@ constexpr int kEventDelayMs = 50;
 constexpr size_t kEventBufferBytes = 64 << 10;
 // For more than a full queue. A round need not wait for the events that come after its start.
 constexpr int kMaxReadsPerDrain = 256;
-
-// A `struct file_handle` with its bytes.
-struct KernelHandle {
-  uint32_t size = MAX_HANDLE_SZ;
-  int type = 0;
-  std::array<unsigned char, MAX_HANDLE_SZ> bytes = {};
-  auto operator<=>(const KernelHandle&) const = default;
-
-  file_handle* get() { return reinterpret_cast<file_handle*>(this); }
-};
 
 struct FileEvent {
   uint64_t mask = 0;

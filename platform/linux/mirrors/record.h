@@ -139,6 +139,11 @@ bool is_clean_path(const std::string& path);
 // Checks an untrusted change without looking at any tree, and undoes compress(). Errors: kInvalid.
 Status unpack_change(Record& record);
 
+// The error of a snapshot has this text if only one volume of its group is at fault.
+inline std::string unreadable_volume_text(const std::string& name) {
+  return "in volume " + name + ", ";
+}
+
 // Times beyond the years 1700 to 2250 become the nearest of these.
 WallTime to_wall_time(const timespec& time);
 // Returns `error` with the file's path in front.

@@ -110,8 +110,11 @@ Result<bool> SnapshotSender::send_unused() {
     for (size_t at = 0; at < merged.size(); at += kMaxWriteBytes)
       ES_CHECK(send_about(
           source, {.kind = Record::kMergeRecord, .data = merged.substr(at, kMaxWriteBytes)}));
-    ES_TRY(const RoundResult round, source.differ->run(false));
-    is_whole = is_whole && round.is_whole;
+    const Result<RoundResult> round = source.differ->run(false);
+    if (!round.ok() && sources_.size() > 1 && round.error().code != Errc::kUnavailable)
+      return prefixed(unreadable_volume_text(source.name), round.error());
+    if (!round.ok()) return round.error();
+    is_whole = is_whole && round->is_whole;
   }
   return is_whole;
 }

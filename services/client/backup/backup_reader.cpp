@@ -173,6 +173,7 @@ Status BackupReader::verify_part(std::string_view record, uint64_t& offset,
   }
   offset = data.next_part_offset();
   parts_.push_back(std::move(listed));
+  note_second_attempt(parts_);
   return {};
 }
 

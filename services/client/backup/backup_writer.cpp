@@ -45,6 +45,7 @@ Status BackupWriter::end_part(PartEnd end) {
   stored.error = end.error.substr(0, kMaxPartErrorBytes);
   stored.damage = end.damage.substr(0, kMaxPartErrorBytes);
   if (end.error.empty()) stored.ranges = std::move(end.ranges);
+  note_second_attempt(parts_);
   last_end_offset_ = records_.offset();
   return records_.write(kEndRecord + wire::encode(stored));
 }

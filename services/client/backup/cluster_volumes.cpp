@@ -39,6 +39,10 @@ class SnapshotRequest final : public layers::ByteSource {
   std::deque<std::unique_ptr<layers::ByteSource>> sources_;
 };
 
+bool is_readable(const state::Ref<VolumeCopy>& copy) {
+  return !copy->is_absent() || copy->fault == DiskFault::kReadOnly;
+}
+
 }  // namespace
 
 // Bound copies come first, so that a restore gives them the first choice of a node.
@@ -109,7 +113,25 @@ std::string ClusterVolumes::mirror_advice(const Copies& group) const {
   return commands.empty() ? "" : "; to save its mirror, run " + joined_with(commands, ", and ");
 }
 
-Status ClusterVolumes::copy_group(const Copies& group) {
+// The others of a group are still of one instant, and may be all that is left of their data.
+Status ClusterVolumes::copy_group(Copies group) {
+  const auto absent = std::ranges::stable_partition(group, is_readable);
+  if (!absent.empty() && absent.size() < group.size()) {
+    ES_CHECK(copy_together({absent.begin(), absent.end()}));
+    group.erase(absent.begin(), absent.end());
+  }
+  for (;;) {
+    const size_t count = out_.parts().size();
+    ES_CHECK(copy_together(group));
+    const std::string error = out_.parts().size() > count ? out_.parts().back().end.error : "";
+    const auto is_at_fault = [&](const state::Ref<VolumeCopy>& copy) {
+      return error.find(mirrors::unreadable_volume_text(copy->name)) != error.npos;
+    };
+    if (std::erase_if(group, is_at_fault) == 0 || group.empty()) return {};
+  }
+}
+
+Status ClusterVolumes::copy_together(const Copies& group) {
   const Part whole = part_for(group);
   Part part{whole.kind, "", whole.node, whole.hostname, whole.read_at};
   for (size_t i = 0; i < group.size(); ++i) {

@@ -26,7 +26,8 @@ class ClusterVolumes {
   // Returns the volume as its node has it.
   Result<Volume> inspect(const Part& part, const VolumeCopy& copy);
   std::string mirror_advice(const Copies& group) const;
-  Status copy_group(const Copies& group);
+  Status copy_group(Copies group);
+  Status copy_together(const Copies& group);
   Status copy_snapshot(const Part& part, bool prefers_mirror);
   Result<std::string> known_damage(const Part& part) const;
 

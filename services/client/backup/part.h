@@ -2,10 +2,12 @@
 // The parts of a backup: the cluster's state, then archives of images, then snapshots of groups of
 // volumes (docs/internals/formats/backup.md).
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -142,5 +144,21 @@ struct ListedPart {
 
   bool operator==(const ListedPart&) const = default;
 };
+
+// Call this after each part. If the part before it has failed, that then lacks only the volumes which the
+// last one does not have.
+inline void note_second_attempt(std::vector<ListedPart>& parts) {
+  if (parts.size() < 2) return;
+  const Part& last = parts.back().part;
+  ListedPart& failed = parts[parts.size() - 2];
+  if (failed.end.error.empty() || failed.part.node != last.node ||
+      failed.part.volumes.size() <= last.volumes.size())
+    return;
+  failed.part.name.clear();
+  for (SavedVolume& volume : std::exchange(failed.part.volumes, {})) {
+    if (std::ranges::count(last.volumes, volume.name, &SavedVolume::name) == 0)
+      failed.part.add_volume(std::move(volume));
+  }
+}
 
 }  // namespace es::client::backup

@@ -210,7 +210,8 @@ Status import_source(const std::string& endpoint, const RestoreSource& source,
              {"labels",
               creates && !source.labels.empty() ? json::print(json::write(source.labels)) : ""},
              {"record", creates ? json::print(json::write(source.record)) : ""}});
-  request.upload = [&] { return archive->next(); };
+  layers::JoinedChunks chunks(*archive);
+  request.upload = [&] { return chunks.next(); };
   ES_CHECK(EngineClient(endpoint).request(std::move(request)));
   return {};
 }

@@ -1,4 +1,4 @@
-"""How a backup reads volumes: for a slow reader, when they are too large for a mirror, and when they are damaged."""
+"""How a backup reads volumes: for a slow reader, when their list of files is long, and when they are damaged."""
 import os
 import pathlib
 import re
@@ -63,8 +63,8 @@ def test_slow_reader(lab):
     assert first["log"] - second["log"] in (0, 1) and first["table"] == TABLE_BYTES
 
 
-def test_too_large_for_a_mirror(lab):
-    """With long paths, few files exceed the limit of an index."""
+def test_long_list_of_files(lab):
+    """With long paths, the list of a few files does not fit into the memory that a process has for it."""
     manager, count = lab["m1"], 18_000
     manager.es("volume", "create", "large")
     deep = data_of(manager, "large").joinpath(*["d" * 250] * 15)
@@ -77,9 +77,21 @@ def test_too_large_for_a_mirror(lab):
 
     manager.es("service", "create", "-d", "--name", "user", *on("m1"), *mount("large"), *shell("trap exit TERM; sleep 1d & wait"))
     manager.wait_running("user", 1)
-    manager.expect_refusal("only while no task uses it", "backup", "create", *key_flags(lab), path, timeout=COMMAND_TIMEOUT_S)
+    assert len(saved_sizes(lab, back_up(manager), "large")) == count
     manager.es("service", "rm", "user")
     wait_for("the removal of the volume", lambda: manager.es("volume", "rm", "large"), 60, 0.5)
+
+
+def test_one_volume_of_a_group_fails(lab):
+    """A path of more than 256 names cannot be saved. The other volume of the service is."""
+    top = data_of(lab["w1"], "second") / "d"
+    top.joinpath(*["d"] * 260).mkdir(parents=True)
+    path = f"{lab.directory}/partial.backup"
+    done = lab["m1"].call("backup", "create", *key_flags(lab), path, timeout=COMMAND_TIMEOUT_S)
+    subprocess.run(["rm", "-r", top], check=True)
+    assert done.returncode == 1 and "lacks volume second of w1" in done.stderr and "its path is too long" in done.stderr
+    assert saved_sizes(lab, path, "first")["table"] == TABLE_BYTES
+    assert "lacks volume second of w1" in read(lab, "extract", path, "second", f"{lab.directory}/second.tar").stderr
 
 
 def test_verify_outlasts_a_silent_moment(lab):

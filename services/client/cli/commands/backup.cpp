@@ -266,8 +266,8 @@ Result<int> backup_extract(Call& call) {
   ES_TRY(const auto volume, find_saved_volume(call.console, *file, words[1], node));
   ES_TRY(const auto archive, volume.open_archive());
   const auto write = [&](int output) -> Status {
-    for (;;) {
-      ES_TRY(const std::string_view chunk, archive->next());
+    for (layers::JoinedChunks chunks(*archive);;) {
+      ES_TRY(const std::string_view chunk, chunks.next());
       if (chunk.empty()) return {};
       if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
     }
