@@ -3,6 +3,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import tarfile
 
 import pytest
 
@@ -91,6 +92,19 @@ def test_inspect_and_extract(lab):
         assert read(lab, "inspect", "-", stdin=file, cwd=lab.directory).returncode == 0
     with extract(lab, lab.differential, "db") as tar:
         assert {os.path.basename(one.name): hash(tar.extractfile(one).read()) for one in tar if one.isfile()} == lab.saved
+
+
+def test_names_from_the_list(lab, tmp_path):
+    """The files stay on their disk, and the live volume as it is."""
+    manager, name, live = lab["m1"], os.path.basename(lab.differential), contents(lab.volume)
+    assert name in manager.es("backup", "ls")
+    assert "db" in manager.es("backup", "inspect", *key_flags(lab), name, cwd=tmp_path)
+    manager.es("backup", "extract", *key_flags(lab), name, "db", "db.tar", cwd=tmp_path)
+    with tarfile.open(tmp_path / "db.tar") as tar:
+        assert {os.path.basename(one.name): hash(tar.extractfile(one).read()) for one in tar if one.isfile()} == lab.saved
+    assert manager.es("volume", "restore", *key_flags(lab), "--as", "yesterday", name, "db", cwd=tmp_path) == "yesterday"
+    assert contents(pathlib.Path(manager.data_dir, "volumes/yesterday/_data")) == lab.saved and contents(lab.volume) == live
+    manager.es("volume", "rm", "yesterday")
 
 
 @pytest.mark.parametrize("fault", ["missing", "damaged", "another backup"])

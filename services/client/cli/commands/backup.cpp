@@ -71,20 +71,23 @@ os::FileHandle from_start(const os::FileHandle& file) {
   return os::FileHandle(dup(file.get()));
 }
 
-Result<std::shared_ptr<backup::BackupReader>> open_verified(const Call& call,
-                                                            const std::string& path,
-                                                            const std::string& key_file) {
-  ES_TRY(os::FileHandle given, open_backup(path, key_file));
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
-  return backup::verify_with_base(from_start(file), path, passphrase.view());
+// A name from `backup ls` that is no file here is read from the disk of the schedule.
+bool is_on_backup_disk(const std::string& path) {
+  return backup::is_scheduled_name(path) && !os::exists(path);
 }
 
-Result<std::shared_ptr<backup::BackupReader>> open_scheduled(const Call& call,
-                                                             const std::string& path,
-                                                             const std::string& key_file) {
+// `is_read_once`: a pipe then needs no copy.
+Result<std::shared_ptr<backup::BackupReader>> open_verified(const Call& call,
+                                                            const std::string& path,
+                                                            const std::string& key_file,
+                                                            bool is_read_once = false) {
+  ES_TRY(os::FileHandle file,
+         is_on_backup_disk(path) ? os::FileHandle() : open_backup(path, key_file));
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  return backup::verify_scheduled(call.endpoint, path, passphrase.view());
+  if (!file) return backup::verify_scheduled(call.endpoint, path, passphrase.view());
+  if (is_read_once) return backup::verify_with_base(std::move(file), path, passphrase.view());
+  ES_TRY(file, make_seekable(std::move(file)));
+  return backup::verify_with_base(from_start(file), path, passphrase.view());
 }
 
 // The result must not outlive `file`. Damaged data is only a warning here, because the user has named it.
@@ -112,16 +115,17 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
       volume->record};
 }
 
-// `words`: the backup, and the volumes.
+// `words`: the backup, and the volumes. `new_name`: for the only volume; empty: each keeps its own.
 Status restore_from_backup(const Call& call, const std::vector<std::string>& words,
-                           const std::string& key_file, const std::string& node) {
-  const bool is_remote = backup::is_scheduled_name(words[0]) && !os::exists(words[0]);
-  ES_TRY(const auto file, is_remote ? open_scheduled(call, words[0], key_file)
-                                    : open_verified(call, words[0], key_file));
+                           const std::string& key_file, const std::string& node,
+                           const std::string& new_name) {
+  ES_TRY(const auto file, open_verified(call, words[0], key_file));
   std::vector<backup::RestoreSource> sources;
   for (size_t i = 1; i < words.size(); ++i) {
     ES_TRY(sources.emplace_back(), find_saved_volume(call.console, *file, words[i], node));
   }
+  // It is new data, or it would be a rival of the volume that is in use, and get its mirror.
+  if (!new_name.empty()) sources[0] = {new_name, {}, sources[0].open_archive};
   return backup::restore_volumes(call.console, call.endpoint, sources, node);
 }
 
@@ -218,10 +222,7 @@ Result<int> backup_inspect(Call& call) {
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  ES_TRY(const auto verified,
-         backup::verify_with_base(std::move(file), paths[0], passphrase.view()));
+  ES_TRY(const auto verified, open_verified(call, paths[0], key_file, true));
   ES_TRY(const state::Tables tables, backup::tables_of(*verified));
   call.console.out(backup::summary_text(call.console, *verified, tables));
   if (warn_of_incomplete_parts(call.console, verified->parts()) == 0) return kExitSuccess;
@@ -285,14 +286,19 @@ Result<int> volume_restore(Call& call) {
   declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
   syntax.flag(is_from_volume, "from-volume", "Read volumes, not a backup: SOURCE VOLUME for each");
+  std::string new_name;
+  syntax.text(new_name, "as", "NAME", "Restore one volume under this name, beside the live data");
   auto& words = syntax.arguments(2, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
+  if (!new_name.empty() && (is_from_volume || words.size() != 2))
+    return syntax.usage_error("--as takes a backup and one of its volumes");
   if (is_from_volume && !key_file.empty())
     return syntax.usage_error("--from-volume reads no backup; leave out --key-file");
   if (is_from_volume && words.size() % 2 != 0)
     return syntax.usage_error("--from-volume takes pairs; name a source before each volume");
   ES_CHECK(is_from_volume ? restore_from_volumes(call, words, node)
-                          : restore_from_backup(call, words, key_file, node));
+                          : restore_from_backup(call, words, key_file, node, new_name));
+  if (!new_name.empty()) words[1] = new_name;
   for (size_t i = 1; i < words.size(); i += is_from_volume ? 2 : 1)
     call.console.out(words[i] + "\n");
   return kExitSuccess;
