@@ -1,9 +1,11 @@
 #include "services/client/backup/backup_path.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/printable.h"
+#include "core/state/tables.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
@@ -11,9 +13,8 @@ namespace es::client::backup {
 
 namespace {
 
-Result<std::shared_ptr<BackupReader>> verify_file(os::FileHandle handle,
-                                                  std::string_view passphrase,
-                                                  const BackupReader::OpenBase& open_base) {
+Result<std::shared_ptr<BackupReader>> open_reader(os::FileHandle handle,
+                                                  std::string_view passphrase) {
   const auto read = [file = std::make_shared<os::FileHandle>(std::move(handle)),
                      position = uint64_t{0}](uint64_t offset,
                                              size_t size_bytes) mutable -> Result<std::string> {
@@ -25,12 +26,36 @@ Result<std::shared_ptr<BackupReader>> verify_file(os::FileHandle handle,
     return bytes;
   };
   ES_TRY(SealedReader records, SealedReader::open(read, passphrase));
-  auto reader = std::make_shared<BackupReader>(std::move(records));
+  return std::make_shared<BackupReader>(std::move(records));
+}
+
+Result<std::shared_ptr<BackupReader>> verify_file(os::FileHandle handle,
+                                                  std::string_view passphrase,
+                                                  const BackupReader::OpenBase& open_base) {
+  ES_TRY(const std::shared_ptr<BackupReader> reader, open_reader(std::move(handle), passphrase));
   ES_CHECK(reader->verify(open_base));
   return reader;
 }
 
+Result<state::Tables> read_tables(const std::string& path, std::string_view passphrase) {
+  ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
+  struct stat info{};
+  if (fstat(file.get(), &info) != 0) return os::os_error("cannot read " + path);
+  ES_TRY(const std::shared_ptr<BackupReader> reader, open_reader(std::move(file), passphrase));
+  ES_CHECK(reader->list(static_cast<uint64_t>(info.st_size)));
+  ES_TRY(const std::string bytes,
+         layers::read_all(*reader->open(reader->parts().front()), kMaxStatePartBytes));
+  state::Tables tables;
+  ES_CHECK(tables.restore(bytes));
+  return tables;
+}
+
 }  // namespace
+
+std::string cluster_of_backup(const std::string& path, std::string_view passphrase) {
+  const Result<state::Tables> tables = read_tables(path, passphrase);
+  return tables.ok() && tables->cluster() ? tables->cluster()->id.to_string() : "";
+}
 
 Result<std::shared_ptr<BackupReader>> verify_with_base(os::FileHandle file, const std::string& path,
                                                        std::string_view passphrase) {

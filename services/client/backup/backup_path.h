@@ -12,4 +12,8 @@ namespace es::client::backup {
 Result<std::shared_ptr<BackupReader>> verify_with_base(os::FileHandle file, const std::string& path,
                                                        std::string_view passphrase);
 
+// Returns the ID of the cluster whose full backup the file is; empty if it is no such file, or has another
+// passphrase. It reads only the state.
+std::string cluster_of_backup(const std::string& path, std::string_view passphrase);
+
 }  // namespace es::client::backup

@@ -87,6 +87,19 @@ def test_refused_backups(lab):
     assert [one.read_text() for one in pathlib.Path(lab.directory).glob("earlier.backup*")] == ["earlier"]
 
 
+def test_only_the_own_backup_is_replaced(lab):
+    """A new cluster must not overwrite the only backup of the lost one."""
+    other = lab.board("other")
+    other.es("init")
+    path = pathlib.Path(back_up(lab["m1"], *STATE_ONLY, name="nightly.backup"))
+    back_up(lab["m1"], *STATE_ONLY, name=path.name)
+    good = path.read_bytes()
+    assert list(path.parent.glob("nightly*")) == [path]
+    assert "is kept as" in other.call("backup", "create", *STATE_ONLY, *key_flags(lab), str(path)).stderr
+    assert path.with_name("nightly.backup.earlier-1").read_bytes() == good != path.read_bytes()
+    other.power_off()
+
+
 def test_refused_restores(lab):
     """Nothing changes if the board is in a cluster, the file is bad, or a manager answers."""
     new, content = lab["new"], pathlib.Path(lab.backup).read_bytes()

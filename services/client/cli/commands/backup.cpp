@@ -40,6 +40,22 @@ Status check_backup_may_replace(const std::string& path) {
   return invalid(path + " exists, and is not a backup; choose another file");
 }
 
+// The backup of another cluster may be all that is left of it, as after a new `init` on the only board.
+Status keep_unless_of_same_cluster(const Console& console, const std::string& earlier,
+                                   const std::string& latest, std::string_view passphrase) {
+  const std::string cluster = backup::cluster_of_backup(earlier, passphrase);
+  if (!cluster.empty() && cluster == backup::cluster_of_backup(latest, passphrase)) return {};
+  std::string kept;
+  for (int number = 1; kept.empty() || os::may_exist(kept); ++number)
+    kept = earlier + ".earlier-" + std::to_string(number);
+  ES_CHECK(os::rename_durably(earlier, kept.starts_with('/') ? kept : "./" + kept));
+  console.warn(backup::paragraph(
+      console, "WARNING: " + earlier +
+                   " was no backup of this cluster with this passphrase, and is kept as " + kept +
+                   "."));
+  return {};
+}
+
 // Returns the number of parts that are incomplete.
 size_t warn_of_incomplete_parts(const Console& console,
                                 const std::vector<backup::ListedPart>& parts) {
@@ -205,6 +221,8 @@ Result<int> backup_create(Call& call) {
   };
   if (warn_of_incomplete_parts(call.console, parts) > 0)
     return unavailable("wrote " + named(path) + ", but it is incomplete");
+  if (replaces && earlier.st_size > 0)
+    ES_CHECK(keep_unless_of_same_cluster(call.console, paths[0], path, passphrase.view()));
   if (replaces)
     ES_CHECK(os::rename_durably(path, path.starts_with('/') ? paths[0] : "./" + paths[0]));
   const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
