@@ -160,8 +160,13 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
       continue;
     if (file.is_data) changed_data.push_back(path);
   }
+  // A fresh checkout lacks the files that are ignored, so a source without files drops none.
+  const bool has_files = std::ranges::any_of(
+      project, [](const auto& one) { return one.second.kind != FileKind::kDirectory; });
   for (const auto& [path, file] : base_) {
-    if (!project.contains(path) && matches(path, file)) plan.obsolete.push_back(path);
+    if (project.contains(path) || !matches(path, file)) continue;
+    const bool is_dropped = has_files && !file.is_data && file.kind != FileKind::kDirectory;
+    (is_dropped ? plan.dropped : plan.obsolete).push_back(path);
   }
   if (!touches_written_directory(changed_data)) return plan;
 
@@ -218,13 +223,17 @@ void VolumeMerge::remove_later_files(std::vector<std::string> obsolete, uint64_t
   const bool keeps_data = touches_written_directory(data);
   for (const std::string& path : obsolete | std::views::reverse) {
     const bool is_file = base_.at(path).kind != FileKind::kDirectory;
-    if (keeps_data && (!is_file || base_.at(path).is_data)) continue;
-    if (is_file) set_aside(path);
-    // A directory stays if a container has put something into it.
-    if (const auto location = data_.locate(path.substr(1)); location.ok())
-      unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
-    base_.erase(path);
+    if (!keeps_data || (is_file && !base_.at(path).is_data)) remove(path);
   }
+}
+
+// A directory stays if a container has put something into it.
+void VolumeMerge::remove(const std::string& path) {
+  const bool is_file = base_.at(path).kind != FileKind::kDirectory;
+  if (is_file) set_aside(path);
+  if (const auto location = data_.locate(path.substr(1)); location.ok())
+    unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
+  base_.erase(path);
 }
 
 bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
@@ -283,6 +292,7 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
     ES_CHECK(pacer.changed(data_.descriptor(), os::WritePacer::Change::kFile));
   }
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + scratch);
+  for (const std::string& path : changes.dropped) remove(path);
   remove_later_files(changes.obsolete, content.serial);
   for (size_t i = 0; i < changes.taken.size(); ++i)
     ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));

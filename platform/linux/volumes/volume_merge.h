@@ -39,6 +39,8 @@ struct MergePlan {
   std::vector<std::string> taken;     // new in the project, or edited only there
   std::vector<std::string> left_out;  // changed on both sides, or data; also by an earlier merge
   std::vector<std::string> obsolete;  // gone from the project, and unchanged in the volume
+  std::vector<std::string>
+      dropped;  // the same, but each merge sets these aside: no data, and no directory
 };
 
 // One version of the files that a stack has for a volume.
@@ -93,6 +95,7 @@ class VolumeMerge {
 
   std::vector<std::string> written_paths(size_t max_count) const;
   bool touches_written_directory(const std::vector<std::string>& paths) const;
+  void remove(const std::string& path);
   void remove_later_files(std::vector<std::string> obsolete, uint64_t serial);
   bool is_missing(const std::string& path) const;
   bool matches(const std::string& path, const layers::ListedFile& file) const;

@@ -37,7 +37,10 @@ void print_counts(const Console& console, const std::string& name, const std::st
   const auto print = [&](const std::string& text) { console.out("  " + one_line(text) + "\n"); };
   if (preview.changed_files > 0)
     print("updates " + files_text(preview.changed_files) + " on " + node);
-  if (preview.replaced_files > 0) print("sets the old ones aside in " + preview.replaced_directory);
+  if (preview.dropped_files > 0)
+    print("removes " + files_text(preview.dropped_files) + " that " + name + " no longer has");
+  if (preview.replaced_files + preview.dropped_files > 0)
+    print("sets the old ones aside in " + preview.replaced_directory);
   if (preview.obsolete_files > 0)
     print("keeps " + files_text(preview.obsolete_files) + " that " + name +
           " no longer has; `stack rollback` or `stack run` can remove them");

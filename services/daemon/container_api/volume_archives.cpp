@@ -334,6 +334,7 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
   }
   for (const std::string& path : plan.obsolete)
     out.obsolete_files += volume.base().at(path).kind != kDirectory;
+  out.dropped_files = std::ssize(plan.dropped);
   out.left_out_count = std::ssize(plan.left_out);
   std::ranges::stable_partition(plan.left_out,
                                 [&](const auto& path) { return !project.at(path).is_data; });

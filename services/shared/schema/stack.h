@@ -143,8 +143,10 @@ struct Release {
 struct MergePreview {
   int64_t changed_files = 0;  // that would be added or replaced
   int64_t replaced_files = 0;
-  int64_t obsolete_files = 0;  // that only an earlier deploy had, and that no container has changed
-  int64_t left_out_count = 0;  // files of the project that the merge did not write
+  int64_t obsolete_files =
+      0;  // that stay, although only an earlier deploy had them and no container has changed them
+  int64_t dropped_files = 0;          // of that kind that would be set aside
+  int64_t left_out_count = 0;         // files of the project that the merge did not write
   std::vector<std::string> left_out;  // the paths of the first 20, data files last
   std::string replaced_directory;     // where the node keeps the files that it has replaced
 
@@ -154,7 +156,8 @@ struct MergePreview {
                  field(4, "ObsoleteFiles", &MergePreview::obsolete_files),
                  field(5, "LeftOutCount", &MergePreview::left_out_count),
                  field(6, "LeftOut", &MergePreview::left_out),
-                 field(8, "ReplacedDirectory", &MergePreview::replaced_directory));
+                 field(8, "ReplacedDirectory", &MergePreview::replaced_directory),
+                 field(9, "DroppedFiles", &MergePreview::dropped_files));
 };
 
 // GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for

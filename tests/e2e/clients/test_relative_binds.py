@@ -79,19 +79,22 @@ def test_both_sides_change(lab):
         lab.write(f"both/{name}", "2\n")
     os.unlink(f"{lab.directory}/both/gone")
     said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *")
-    assert seen == ["edited:2", "gone:1", "kept:own", "new:own"] and "./both/kept is not deployed" in said
+    assert seen == ["edited:2", "kept:own", "new:own"] and "removes 1 file that ./both no longer has" in said
+    assert "./both/kept is not deployed" in said
     assert deploy_and_run(lab, "c", ["./both:/d:ro"], "cd /d; grep . *")[1] == seen
     (volume,) = glob.glob(f"{lab['m1'].data_dir}/volumes/c_both-*")
-    assert os.listdir(f"{volume}/replaced") == ["edited"]
+    assert sorted(os.listdir(f"{volume}/replaced")) == ["edited", "gone"]
     assert deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *; echo 3 >later", "--replace-files")[1] == ["edited:2", "kept:2"]
     (aside,) = glob.glob(f"{volume}.replaced-*/_data")
-    assert sorted(os.listdir(aside)) == ["edited", "gone", "kept", "new"]
+    assert sorted(os.listdir(aside)) == ["edited", "kept", "new"]
     lab.write("both/added", "4")
     assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["added", "edited", "kept", "later"]
     lab["m1"].es("stack", "rollback", "c")  # to the release that has replaced the files, which it must not do again
     assert lab["m1"].es("exec", "c_app", "ls", "/d").split() == ["edited", "kept", "later"]
     shutil.rmtree(f"{lab.directory}/both")  # as in a fresh checkout
     assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d", "--replace-files")[1] == ["edited", "kept", "later"]
+    os.mkdir(f"{lab.directory}/both")
+    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["edited", "kept", "later"]
 
 
 def test_old_copy_of_a_database(lab):
