@@ -136,6 +136,10 @@ endif()
 # ccache calls the compiler with paths relative to the build directory. This option makes __FILE__ start at the root of the repository.
 file(RELATIVE_PATH root ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
 set(ES_OWN_FLAGS -ffile-prefix-map=${root}=)
+if(ES_PRODUCT AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # With -Os, each copy of a string would be a `rep movsb`, which is several times slower than the C library.
+  list(APPEND ES_OWN_FLAGS -mstringop-strategy=libcall)
+endif()
 
 # Warnings for our own code; third parties are compiled with -w. Each release of GCC has new warnings, and false ones. They must not
 # stop the first build on a newer system.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/big_endian.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/rooted_dir.h"
@@ -15,11 +16,16 @@ bool is_clean_path(const std::string& path) {
   return cleaned.ok() && *cleaned == path;
 }
 
+void append_frame(const Record& record, std::string& bytes) {
+  const std::string encoded = wire::encode(record);
+  append_big_endian(encoded.size(), 4, bytes);
+  bytes += encoded;
+}
+
 std::string frame(const Record& record) {
-  const std::string bytes = wire::encode(record);
   std::string framed;
-  for (int shift = 24; shift >= 0; shift -= 8) framed += static_cast<char>(bytes.size() >> shift);
-  return framed += bytes;
+  append_frame(record, framed);
+  return framed;
 }
 
 void Compressor::Free::operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }

@@ -120,6 +120,7 @@ using RecordSink = std::function<Status(Record)>;
 
 // Returns the record with its length in front.
 std::string frame(const Record& record);
+void append_frame(const Record& record, std::string& bytes);
 
 // Keeps its tables between records, because to make them takes longer than a small file does.
 class Compressor {

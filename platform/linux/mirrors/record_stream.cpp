@@ -23,15 +23,15 @@ RecordStream::RecordStream(int descriptor, const os::Cancellation& cancellation)
     : socket_(descriptor, kSilenceTimeout, &cancellation) {}
 
 Status RecordStream::send(const Record& record) {
-  output_ += frame(record);
+  append_frame(record, output_);
   return output_.size() < kStreamBufferBytes ? Status() : flush();
 }
 
 Status RecordStream::flush() {
-  const std::string bytes = std::exchange(output_, {});
-  ES_CHECK(socket_.write(bytes));
-  sent_bytes_ += bytes.size();
-  return {};
+  Status written = socket_.write(output_);
+  if (written.ok()) sent_bytes_ += output_.size();
+  output_.clear();
+  return written;
 }
 
 // Returns false if the stream ends before so many bytes are there.

@@ -84,7 +84,7 @@ bool SnapshotSender::is_saved(const std::string& name, const std::string& path,
 
 Status SnapshotSender::send(const Record& record) {
   if (spool_) return spool_->append(frame(record));
-  output_ += frame(record);
+  append_frame(record, output_);
   return output_.size() < kMaxWriteBytes / 2 ? Status() : flush();
 }
 
@@ -96,11 +96,12 @@ Status SnapshotSender::send_about(const Source& source, Record record) {
 }
 
 Status SnapshotSender::flush() {
-  const std::string bytes = std::exchange(output_, {});
-  sent_bytes_ += bytes.size();
-  for (size_t at = 0; at < bytes.size(); at += layers::kMaxChunkBytes)
-    ES_CHECK(sink_(std::string_view(bytes).substr(at, layers::kMaxChunkBytes)));
-  return {};
+  sent_bytes_ += output_.size();
+  Status sent;
+  for (size_t at = 0; sent.ok() && at < output_.size(); at += layers::kMaxChunkBytes)
+    sent = sink_(std::string_view(output_).substr(at, layers::kMaxChunkBytes));
+  output_.clear();
+  return sent;
 }
 
 Result<bool> SnapshotSender::send_unused() {

@@ -84,8 +84,9 @@ void raise_descriptor_limit(size_t wanted) {
 }
 
 void map_large_allocations() {
-  mallopt(M_MMAP_THRESHOLD, 192 << 10);  // above the buffers of a connection
-  mallopt(M_TRIM_THRESHOLD, 512 << 10);
+  mallopt(M_MMAP_THRESHOLD,
+          320 << 10);  // above the buffers of a connection and the chunks of a stream
+  mallopt(M_TRIM_THRESHOLD, 2 << 20);  // or a stream would get new pages for each chunk
 }
 
 void release_free_memory() {

@@ -24,12 +24,12 @@ std::string big_endian_bytes(uint64_t value, size_t size_bytes) {
   return bytes;
 }
 
-crypto::Aead derive_key(std::string_view passphrase, std::string_view header,
-                        crypto::ScryptCost cost) {
+std::shared_ptr<const crypto::Aead> derive_key(std::string_view passphrase, std::string_view header,
+                                               crypto::ScryptCost cost) {
   constexpr auto kCipher = crypto::Cipher::kChaCha20Poly1305;
   const crypto::Secret key =
       crypto::scrypt(passphrase, header.substr(kSaltOffset), cost, crypto::key_size(kCipher));
-  return crypto::Aead::make(kCipher, key.view()).value();
+  return std::make_shared<const crypto::Aead>(crypto::Aead::make(kCipher, key.view()).value());
 }
 
 Error truncated_after(uint64_t size_bytes) {
@@ -70,7 +70,7 @@ Status SealedWriter::finish() {
 Status SealedWriter::seal(std::string_view record) {
   crypto::Nonce nonce;
   std::ranges::copy(big_endian_bytes(offset_, nonce.size()), nonce.begin());
-  std::string sealed = key_.seal_with(nonce, record, header_);
+  std::string sealed = key_->seal_with(nonce, record, header_);
   sealed.replace(0, nonce.size(), big_endian_bytes(record.size(), kRecordLengthBytes));
   return put(sealed);
 }
@@ -82,7 +82,7 @@ Status SealedWriter::put(std::string_view bytes) {
 }
 
 Result<SealedReader> SealedReader::open(ReadAt file, std::string_view passphrase,
-                                        crypto::ScryptCost max_cost) {
+                                        crypto::ScryptCost max_cost, const FileKey& known) {
   SealedReader reader(std::move(file));
   ES_TRY(reader.header_, reader.file_(0, kSaltOffset + kBackupSaltBytes));
   const std::string_view header = reader.header_;
@@ -99,7 +99,7 @@ Result<SealedReader> SealedReader::open(ReadAt file, std::string_view passphrase
   if (cost.log2_n == 0 || cost.log2_n > max_cost.log2_n || cost.passes == 0 ||
       cost.passes > max_cost.passes)
     return corrupt("the header of the backup is damaged; use another copy");
-  reader.key_ = derive_key(passphrase, header, cost);
+  reader.key_ = header == known.header ? known.key : derive_key(passphrase, header, cost);
   reader.checksum_.add(header);
   reader.checked_bytes_ = header.size();
   return reader;

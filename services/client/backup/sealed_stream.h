@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,6 +32,12 @@ using Sink = std::function<Status(std::string_view)>;
 // Returns the bytes of a file at an offset; fewer only at its end.
 using ReadAt = std::function<Result<std::string>(uint64_t offset, size_t size_bytes)>;
 
+// The key of the file with this header.
+struct FileKey {
+  std::string header;
+  std::shared_ptr<const crypto::Aead> key;
+};
+
 class SealedWriter {
  public:
   // Derives the key, which takes about a second, and writes the header. Errors (of all): `sink`'s.
@@ -44,15 +51,16 @@ class SealedWriter {
   // Returns the offset of the next record.
   uint64_t offset() const { return offset_; }
   const std::string& header() const { return header_; }
+  FileKey key() const { return {header_, key_}; }
 
  private:
-  SealedWriter(Sink sink, crypto::Aead key, std::string header)
+  SealedWriter(Sink sink, std::shared_ptr<const crypto::Aead> key, std::string header)
       : sink_(std::move(sink)), key_(std::move(key)), header_(std::move(header)) {}
   Status seal(std::string_view record);
   Status put(std::string_view bytes);
 
   Sink sink_;
-  crypto::Aead key_;
+  std::shared_ptr<const crypto::Aead> key_;
   std::string header_;
   uint64_t offset_ = 0;
   uint64_t last_record_offset_ = 0;
@@ -63,9 +71,11 @@ class SealedWriter {
 // all functions: kCorrupt; those of the file.
 class SealedReader {
  public:
-  // Errors: also kInvalid if it is not a backup; kUnsupported for another version of the format.
+  // Errors: also kInvalid if it is not a backup; kUnsupported for another version of the format. `known`
+  // saves the derivation of the key if it is that of this file.
   static Result<SealedReader> open(ReadAt file, std::string_view passphrase,
-                                   crypto::ScryptCost max_cost = kMaxKeyCost);
+                                   crypto::ScryptCost max_cost = kMaxKeyCost,
+                                   const FileKey& known = {});
 
   // The header has a random salt, so it identifies the file. The first record follows it.
   const std::string& header() const { return header_; }
@@ -83,7 +93,7 @@ class SealedReader {
   Result<std::string> take(uint64_t offset, size_t size_bytes);
 
   ReadAt file_;
-  std::optional<crypto::Aead> key_;
+  std::shared_ptr<const crypto::Aead> key_;
   std::string header_;
   layers::Checksum checksum_;  // of the first `checked_bytes_`
   uint64_t checked_bytes_ = 0;

@@ -28,6 +28,9 @@ namespace {
 
 constexpr size_t kClusterDigits = 12;  // of its ID, as in short IDs
 constexpr uint64_t kProgressBytes = 32 << 20;
+// To read a base of 1 TB takes hours, so one above this size is checked only in each seventh run.
+constexpr uint64_t kMaxAlwaysCheckedBytes = 256 << 20;
+constexpr uint32_t kRunsPerCheck = 7;
 
 // "20270131T030000Z". FAT allows no colon.
 std::string compact_time(WallTime at) {
@@ -142,7 +145,10 @@ Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status
   if (has_room && is_full_file_due(files)) return wire::BackupOffer();
   const std::string name = prefix_ + base->name();
   os::FileHandle file(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
-  ES_TRY(const bool is_sound, has_valid_checksum(file.get(), base->size_bytes, on_progress));
+  const bool is_checked = !file || base->size_bytes <= kMaxAlwaysCheckedBytes ||
+                          (files.back().number + 1 - base->number) % kRunsPerCheck == 0;
+  ES_TRY(const bool is_sound,
+         is_checked ? has_valid_checksum(file.get(), base->size_bytes, on_progress) : true);
   if (!is_sound)
     return wire::BackupOffer{.warning =
                                  "the base " + name +

@@ -22,7 +22,7 @@ constexpr Duration kDestinationTimeout = minutes(10);
 // For the error, and for the warnings. They are stored with the schedule, on the cards of all managers.
 constexpr size_t kMaxRunTextBytes = 1'000;
 
-// The new file is read in its order, so few requests suffice. Of the base, only small parts are read.
+// The new file is read in its order, so few requests suffice. Of the base, only some parts are read.
 constexpr size_t kNewFileReadAheadBytes = 4 << 20;
 constexpr size_t kBaseReadAheadBytes = 4 << 10;
 
@@ -47,8 +47,8 @@ class ScheduledRun {
     ES_CHECK(receive_base());  // no volume is read unless the disk is there
     run.storage_warning = one_line(shortened(storage_warning_, kMaxRunTextBytes / 2));
     if (!storage_warning_.empty()) console_.warn("WARNING: " + run.storage_warning + "\n");
-    ES_TRY(const std::string header, send_backup(run.size_bytes));
-    const auto parts = verify_stored(header);
+    ES_TRY(const FileKey key, send_backup(run.size_bytes));
+    const auto parts = verify_stored(key);
     if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
     std::string gaps;
     for (const ListedPart& listed : *parts) {
@@ -65,12 +65,12 @@ class ScheduledRun {
   }
 
   // The node must not choose the cost, which would be memory of a manager.
-  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base) const {
+  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base, const FileKey& key = {}) const {
     const auto request = [is_base](uint64_t offset, uint64_t size_bytes) {
       return wire::encode<wire::BackupRequest>(wire::BackupRead{is_base, offset, size_bytes});
     };
     const ReadAhead file(node_, request, is_base ? kBaseReadAheadBytes : kNewFileReadAheadBytes);
-    ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost));
+    ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost, key));
     return std::make_shared<BackupReader>(std::move(records));
   }
 
@@ -105,28 +105,27 @@ class ScheduledRun {
     return {};
   }
 
-  // Returns the header of the file.
-  Result<std::string> send_backup(uint64_t& size_bytes) const {
+  Result<FileKey> send_backup(uint64_t& size_bytes) const {
     const auto sink = [&](std::string_view bytes) {
       size_bytes += bytes.size();
       return send(wire::BackupAppend{std::string(bytes)});
     };
     ES_TRY(auto records, SealedWriter::open(sink, order_.passphrase));
-    std::string header = records.header();
+    FileKey key = records.key();
     BackupWriter out(std::move(records), base_name_);
     const BackupSpec& spec = order_.spec;
     ES_CHECK(copy_cluster(console_, order_.api_socket,
                           {spec.has_images, spec.has_volumes, spec.has_bind_volumes}, base_.get(),
                           out));
     ES_CHECK(out.finish());
-    return header;
+    return key;
   }
 
   // Does what `backup inspect` does, but takes the node's word for the data of the base.
-  Result<std::vector<ListedPart>> verify_stored(const std::string& header) const {
-    ES_TRY(const auto file, open_stored(false));
+  Result<std::vector<ListedPart>> verify_stored(const FileKey& key) const {
+    ES_TRY(const auto file, open_stored(false, key));
     // The earlier backups have the same passphrase.
-    if (file->header() != header) return corrupt("it is another backup");
+    if (file->header() != key.header) return corrupt("it is another backup");
     ES_CHECK(file->verify([this](const BaseName&) { return base_; }));
     ES_CHECK(tables_of(*file));
     return file->parts();
