@@ -147,7 +147,8 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
                        member.mirror,
                        ports_.volumes.directory_of(member.volume),
                        {},
-                       sends_index});
+                       sends_index,
+                       !member.move.empty()});
     ES_CHECK(ports_.volumes.inspect([&](const volumes::VolumeStore&) {
       if (one->index.stamp != 0) at_boot_.erase(member.volume);
       if (at_boot_.contains(member.volume)) sources.back().at_boot = at_boot_.at(member.volume);

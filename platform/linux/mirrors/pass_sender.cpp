@@ -133,7 +133,8 @@ class VolumeSender {
   // in Stamp. `has_gone_back`: the group has an older stamp than its node had confirmed.
   Result<TreeDiffer*> begin(WallTime settled_before, bool has_gone_back) {
     ES_CHECK(index_.spill->status());
-    if (is_complete() && mirror_.generation == index_.generation) {
+    if (is_complete() && mirror_.generation == index_.generation &&
+        !(source_.is_move && index_.files.has_assumed())) {
       ES_CHECK(compare());
     } else {
       if (is_complete() && has_gone_back)
@@ -183,7 +184,7 @@ class VolumeSender {
       std::tie(index_.generation, index_.files) = std::move(*before_);
       index_.needs_walk = true;
     }
-    if (!index_.spill->status().ok()) index_.generation.clear();
+    if (is_index_wrong_ || !index_.spill->status().ok()) index_.generation.clear();
     sent_.full_read_reason = index_.tracker->end_pass(has_committed_);
     sent_.sent_bytes = stream_.sent_bytes();
     if (has_committed_ && std::exchange(index_.comparison.has_ended, false)) {
@@ -286,7 +287,7 @@ class VolumeSender {
     index_.clear_files();
     Result<std::string> open_paths = has_stamp() ? read_open_paths() : not_found("");
     Record request{.kind = Record::kSendIndex};
-    if (open_paths.ok() && is_complete() && settled_before.ns > 0)
+    if (open_paths.ok() && !source_.is_move && is_complete() && settled_before.ns > 0)
       request.stamp.settled_before = settled_before + Duration{-kRecentChangeTime.ns};
     ES_CHECK(send(request));
     ES_CHECK(receive_entries([this] { return stream_.receive(); }, index_));
@@ -304,7 +305,10 @@ class VolumeSender {
 
   Status fetch_blocks(const std::string& path) {
     ES_CHECK(send({.kind = Record::kSendIndex, .path = path}));
-    return receive_blocks([this] { return stream_.receive(); }, path, index_);
+    Status received = receive_blocks([this] { return stream_.receive(); }, path, index_);
+    // The mirror may have lost the file, which only its whole index can say.
+    is_index_wrong_ = !received.ok() && received.error().code == Errc::kConflict;
+    return received;
   }
 
   Result<std::string> read_open_paths() const {
@@ -345,6 +349,7 @@ class VolumeSender {
   std::optional<std::pair<std::string, IndexedFiles>> before_;
   SentPass sent_;
   bool has_committed_ = false;
+  bool is_index_wrong_ = false;
 };
 
 // Returns true if the stamp beside the first volume is that of the mirror of `member`, too.

@@ -24,6 +24,7 @@ struct PassSource {
   std::string directory = {};  // of the volume, for its stamp; empty: it has none
   std::shared_ptr<const BootDirectories> at_boot = {};
   bool sends_index = false;  // for an export
+  bool is_move = false;      // the copy takes the place of the volume, so no file may be assumed
 };
 
 struct SentPass {

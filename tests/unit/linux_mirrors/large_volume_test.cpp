@@ -305,5 +305,26 @@ TEST_CASE(
   CHECK(tree.is_mirrored("/picture"));
 }
 
+TEST_CASE("a move compares each file first") {
+  RestartedLibrary tree;
+  if (tree.is_skipped) return;
+  tree.lose_time_of_write("/photo");
+  REQUIRE(tree.pass() == "ok");
+  tree.is_move = true;
+  REQUIRE(tree.pass() == "ok");
+  CHECK(tree.is_mirrored("/photo"));
+}
+
+TEST_CASE("a file that the mirror loses while it waits for its comparison is sent again") {
+  RestartedLibrary tree;
+  if (tree.is_skipped) return;
+  REQUIRE(tree.pass() == "ok");
+  REQUIRE(std::filesystem::remove(tree.mirror.data_path() + "/photo"));
+  tree.comparison_time = minutes(1);
+  CHECK(tree.pass() != "ok");
+  REQUIRE(tree.pass() == "ok");
+  CHECK(tree.is_mirrored("/photo"));
+}
+
 }  // namespace
 }  // namespace es::mirrors

@@ -172,8 +172,8 @@ struct MirroredTree {
     return receive_pass(socket, {}, open, cancellation);
   }
   PassSource pass_source() {
-    return {source, [this] { return origin; }, index,  settling_delay, comparison_time, comparison,
-            id,     stamp_directory,           at_boot};
+    return {source, [this] { return origin; }, index,   settling_delay, comparison_time, comparison,
+            id,     stamp_directory,           at_boot, false,          is_move};
   }
   Result<SentPass> send(int socket) {
     ES_TRY(const auto all, send_pass(socket, {pass_source()}, writers, cancellation));
@@ -198,6 +198,7 @@ struct MirroredTree {
   Duration comparison_time;
   uint64_t comparison = 0;
   bool is_recovered = false;
+  bool is_move = false;
   std::string stamp_directory;
   std::shared_ptr<const BootDirectories> at_boot;
   SentPass sent;  // of the last pass that has succeeded
