@@ -61,7 +61,8 @@ constexpr Rule kRules[] = {
     // A leader is never told this: a majority confirms that it is a member.
     {K::kRemoved, "Removed", kFromManagers, kToFollowers, kShort, kSmall, 4},
     {K::kLeaving, "Leaving", kFromMembers, kToLeader, kShort, kSmall, 4},
-    {K::kSessionCheck, "SessionCheck", kFromMembers, kToManagers, kShort, kSmall, 4},
+    // A leader that was demoted must be able to answer that the session is over.
+    {K::kSessionCheck, "SessionCheck", kFromMembers, kToAll, kShort, kSmall, 4},
     {K::kSessionState, "SessionState", kFromLeader, kToAll, kShort, kSmall, 4},
     // A follower challenges, too, if a board claims to be the leader's node.
     {K::kIdentityChallenge, "IdentityChallenge", kFromManagers, kToAll, kShort, kSmall, 4},

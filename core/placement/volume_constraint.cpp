@@ -78,11 +78,22 @@ std::string backup_command(const Draft& draft, const VolumeCopy& copy, bool is_o
          cluster->backup->last_success->file + " " + joined_with({names.begin(), names.end()}, " ");
 }
 
+// Returns why `volume promote` would refuse the mirror, as the end of a reason; empty if it would not.
+std::string mirror_obstacle(const Draft& draft, const VolumeCopy& copy,
+                            const VolumeMirror* mirror) {
+  if (mirror == nullptr || !state::copy_on(draft, copy.name, mirror->node_id)) return {};
+  const std::string& holder = state::hostname_of(draft, mirror->node_id);
+  return "; `edgeswarm volume promote` can start its mirror on " + holder +
+         " only after the other volume with this name has been removed there";
+}
+
 PendingReason missing_reason(const Draft& draft, const VolumeCopy& copy) {
   const std::string& owner = state::hostname_of(draft, copy);
-  const std::string text =
-      copy.title() + " is on " + owner + " according to the backup, but is no longer there";
-  if (const VolumeMirror* const mirror = state::newest_mirror(copy))
+  const VolumeMirror* const mirror = state::newest_mirror(copy);
+  const std::string obstacle = mirror_obstacle(draft, copy, mirror);
+  const std::string text = copy.title() + " is on " + owner +
+                           " according to the backup, but is no longer there" + obstacle;
+  if (mirror != nullptr && obstacle.empty())
     return PendingReason::advising(text + "; to start with its mirror on " +
                                        state::hostname_of(draft, mirror->node_id) + ", run",
                                    "edgeswarm volume promote " + copy.name + " --from " + owner);
@@ -305,7 +316,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
   const std::string& hostname = state::hostname_of(draft, copy);
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
   const bool is_absent = copy.is_absent() && owner != nullptr && owner->state == NodeState::kReady;
-  const std::string where =
+  std::string where =
       copy.title() + (is_absent && copy.fault != DiskFault::kNone
                           ? " is on " + hostname + ", whose disk " + disk_fault_text(copy.fault)
                       : is_absent
@@ -319,7 +330,8 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
-  if (mirror != nullptr && (is_lost || is_absent)) {
+  const std::string obstacle = is_lost || is_absent ? mirror_obstacle(draft, copy, mirror) : "";
+  if (mirror != nullptr && (is_lost || is_absent) && obstacle.empty()) {
     return PendingReason::advising(
         where + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
             (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
@@ -327,6 +339,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             ", run",
         "edgeswarm volume promote " + arguments(" --from "));
   }
+  where += obstacle;
   const bool offers_backup = !restore.empty() && (is_lost || is_absent);
   const std::string abandon = (offers_backup ? "if its data is lost, `" + restore +
                                                    "` brings back that of the newest backup; "

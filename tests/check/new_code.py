@@ -31,7 +31,7 @@ ANALYZER_FLAGS = ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-no
 # The files of one such directory are linted together, because most of the time goes into the headers that they share.
 UNIT = re.compile(r"core/|platform/linux/|services/(?:client|onboard)/|services/(?:shared|daemon(?!/shim))/|tests/unit/\w+/|tests/sim/")
 MAX_FILES_PER_UNIT = 16
-PYTHON_TESTS = re.compile(r"(^|/)(test_\w+|conftest)\.py$|^tests/(lib|e2e|qemu)/")
+PYTHON_TESTS = re.compile(r"(^|/)(test_\w+|conftest)\.py$|^tests/(lib|e2e|qemu|bench)/")
 
 Ranges = list[tuple[int, int]]
 
@@ -45,12 +45,12 @@ def untracked_files(root: Path, *patterns: str) -> list[str]:
 
 
 def new_lines(root: Path, base: str) -> dict[str, Ranges]:
-    """Returns the first and the last line of each new run of lines, by the path of its C++ file."""
+    """Returns the first and the last line of each new run of lines, by the path of its C++ file. A run of comments has no findings."""
     patterns = ("*.cpp", "*.h")
     found: dict[str, Ranges] = defaultdict(list)
     for part in git(root, "diff", "--unified=0", "--find-renames", "--no-prefix", base, "--", *patterns).split("\n+++ ")[1:]:
-        for first, count in re.findall(r"^@@ \S+ \+(\d+)(?:,(\d+))? @@", part, re.M):
-            if count != "0":
+        for first, count, lines in re.findall(r"^@@ \S+ \+(\d+)(?:,(\d+))? @@.*\n((?:[-+\\].*\n?)*)", part, re.M):
+            if re.search(r"^\+ *(?!//)\S", lines, re.M):
                 found[part.partition("\n")[0]].append((int(first), int(first) + int(count or 1) - 1))
     for path in untracked_files(root, *patterns):
         found[path] = [(1, (root / path).read_text().count("\n") + 1)]

@@ -11,7 +11,8 @@ import re
 PAGE = pathlib.Path(__file__).parents[2] / "docs/guide/reference/differences-from-compose.md"
 HEAD = """# Differences from Docker Compose
 
-`tests/differential/accepted.py` makes this page from the table of the [test against Compose](../../internals/testing.md#against-docker-compose).
+`tests/differential/accepted.py` makes this page from the table of the
+[test against Compose](../../internals/testing.md#against-docker-compose).
 It lists the differences that are intended. [Keys of Compose files](compose-keys.md) lists what is ignored or refused.
 
 | Difference | Reason |

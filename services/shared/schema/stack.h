@@ -143,8 +143,8 @@ struct Release {
 struct MergePreview {
   int64_t changed_files = 0;  // that would be added or replaced
   int64_t replaced_files = 0;
-  int64_t obsolete_files =
-      0;  // that stay, although only an earlier deploy had them and no container has changed them
+  // Files that stay, although only an earlier deploy had them and no container has changed them.
+  int64_t obsolete_files = 0;
   int64_t dropped_files = 0;          // of that kind that would be set aside
   int64_t left_out_count = 0;         // files of the project that the merge did not write
   std::vector<std::string> left_out;  // the paths of the first 20, data files last

@@ -127,6 +127,19 @@ using Ends = std::vector<std::string>;
 
 }  // namespace
 
+TEST_CASE("a write to a log wakes each of its followers once, without a poll") {
+  LogFixture it;
+  int calls = 0;
+  const auto new_listener = [&] { return std::make_shared<LogWatch::Listener>([&] { ++calls; }); };
+  const auto first = new_listener();
+  const auto second = new_listener();
+  for (const auto& listener : {first, first, second, new_listener()})
+    it.watch.await_write(it.directory, listener);
+  it.write_lines(3, "a burst");
+  REQUIRE(it.run_until([&] { return calls > 0; }));
+  CHECK(calls == 2);
+}
+
 TEST_CASE("a log of many batches and segments arrives whole, from another node and from this one") {
   for (const NodeId node : {LogFixture::kOwner, LogFixture::kReader}) {
     LogFixture it;

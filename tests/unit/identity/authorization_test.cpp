@@ -43,7 +43,7 @@ constexpr Row kTable[] = {
     {"NotLeader", "ml", "ml", "ml"},
     {"Removed", "ml", "ml", "-"},
     {"Leaving", "-", "-", "wuml"},
-    {"SessionCheck", "-", "wuml", "wuml"},
+    {"SessionCheck", "wuml", "wuml", "wuml"},
     {"SessionState", "l", "l", "l"},
     {"IdentityChallenge", "ml", "ml", "ml"},
     {"IdentityReply", "-", "wuml", "wuml"},
