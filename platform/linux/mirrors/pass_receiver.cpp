@@ -179,7 +179,8 @@ class PassReceiver {
                                        std::min<uint64_t>(need.offset, INT64_MAX));
     if (room.ok()) return {};
     return prefixed("the copy needs " + human_size(need.length) + " for " +
-                        std::to_string(need.offset) + " files, but ",
+                        std::to_string(need.offset) + (need.offset == 1 ? " file" : " files") +
+                        ", but ",
                     room.error());
   }
 

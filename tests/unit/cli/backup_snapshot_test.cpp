@@ -143,7 +143,8 @@ TEST_CASE("slow: a differential file reads only the files that have changed, exc
     mirrors::write_at(group.wal + "/1", 0, mirrors::noise(random, 100));
     const auto before = read_bytes();
     const SharedBackup difference = group.back_up(full);
-    CHECK((read_bytes() - before < 4'000'000) == (boot == 1));
+    // The test itself reads the film once, to describe the tree during the pause.
+    CHECK((read_bytes() - before) / 5'000'000 == (boot == 1 ? 1 : 2));
     CHECK(group.restored(difference) == group.at_instant);
   }
 }

@@ -215,7 +215,7 @@ TEST_CASE("a mirror never fills its disk") {
   const std::string disk = tree.directory.path() + "/disk";
   REQUIRE(mount("tmpfs", disk.c_str(), "tmpfs", 0, "size=8m") == 0);
   write_at(tree.source + "/file", 0, noise(random, 9 << 20));
-  CHECK(tree.pass().find("for 2 files, but the disk is almost full") != std::string::npos);
+  CHECK(tree.pass().find("for 1 file, but the disk is almost full") != std::string::npos);
   CHECK(std::filesystem::is_empty(tree.mirror.data_path()));
 
   std::filesystem::resize_file(tree.source + "/file", 3 << 20);
