@@ -5,7 +5,6 @@
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "platform/linux/mirrors/comparison.h"
-#include "platform/linux/mirrors/snapshot_sender.h"
 
 namespace es::daemon::container_api {
 

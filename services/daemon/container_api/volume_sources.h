@@ -2,11 +2,8 @@
 // Where exports and backups read a volume: on its owner, or on a mirror that stands in for it. The
 // functions that take a job block it.
 
+#include "platform/linux/mirrors/snapshot_sender.h"
 #include "services/daemon/container_api/container_api.h"
-
-namespace es::mirrors {
-class SnapshotSender;
-}
 
 namespace es::daemon::container_api {
 

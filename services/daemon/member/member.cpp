@@ -19,7 +19,7 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
           std::move(identity),
           [this](const auto& renewed) { return ports_.vault.save_identity(renewed); }, ports_.post,
           [this](const auto& renewed) { return use_identity(renewed); }),
-      saved_logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
+      logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
       streams_(
           {.loop = ports_.loop,
            .self = signer_.identity().self().node,
@@ -30,25 +30,23 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
            .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; },
            .connect = ports_.connect_stream,
            .send_log = [this](const wire::LogRequest& request) { return send_log(request); }}),
-      log_saver_({ports_.loop, saved_logs_, streams_,
+      log_saver_({ports_.loop, logs_.saved(), streams_,
                   [this]() -> const node::LocalNode& { return node(); },
                   [this](TaskId task) { return ports_.runtime.log_directory(task); }}) {}
 
 Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) {
-  const std::string directory = ports_.runtime.log_directory(request.task);
-  ES_TRY(LogSource source, LogSource::open(request, directory, saved_logs_.find(request.task)));
   const auto has_ended = [this, task = request.task] {
     const agent::LocalTask* const local = find_task(task);
     return local == nullptr || is_terminal(local->status.state);
   };
-  return {std::make_shared<LogSender>(
-      ports_.loop, log_watch_, std::move(source),
-      [this, task = request.task] { return ports_.runtime.log_directory(task); }, has_ended)};
+  return logs_.send(
+      request, [this, task = request.task] { return ports_.runtime.log_directory(task); },
+      has_ended);
 }
 
 std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequest& request,
                                                 LogReceiver::OnBatch on_batch) {
-  const auto find_saved = [this, task = request.task] { return saved_logs_.find(task); };
+  const auto find_saved = [this, task = request.task] { return logs_.saved().find(task); };
   return LogReceiver::open(streams_, node, request,
                            with_saved_log(request, find_saved, std::move(on_batch)));
 }
@@ -176,7 +174,7 @@ void Member::before_effect(const node::Effect& effect) {
   } else if (const auto* stop = std::get_if<agent::StopContainer>(&effect)) {
     images_.before_stop(stop->task);
   } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
-    saved_logs_.remove(removal->task);
+    logs_.saved().remove(removal->task);
     notify_container(api::ContainerAction::kRemoved, removal->task);
   } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
     using enum api::ContainerAction;

@@ -16,9 +16,9 @@
 #include "services/daemon/api/notification.h"
 #include "services/daemon/distribution/image_distribution.h"
 #include "services/daemon/host/device_monitor.h"
+#include "services/daemon/logs/local_logs.h"
 #include "services/daemon/logs/log_saver.h"
 #include "services/daemon/logs/log_stream.h"
-#include "services/daemon/logs/log_watch.h"
 #include "services/daemon/member/certificate_signer.h"
 #include "services/daemon/member/loop_clock.h"
 #include "services/daemon/member/member_statistics.h"
@@ -135,13 +135,12 @@ class Member final : private driver::Host {
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;
-  LogWatch log_watch_{ports_.loop};
   MemberOptions options_;
   LoopClock clock_;
   RootfsCache images_{ports_.loop, ports_.images, [this](TaskId task) { return find_task(task); }};
   PeerTransport transport_;
   CertificateSigner signer_;
-  SavedLogStore saved_logs_;
+  LocalLogs logs_;
   StreamRelay streams_;
   LogSaver log_saver_;
   PeerMirrors mirrors_{
