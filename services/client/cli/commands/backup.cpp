@@ -19,6 +19,7 @@
 #include "services/client/cli/args/passphrase.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/onboard.h"
+#include "services/client/cli/remote/board_selection.h"
 #include "services/client/console/listing.h"
 #include "services/client/console/output_file.h"
 #include "services/client/engine/archive_upload.h"
@@ -93,12 +94,13 @@ bool is_on_backup_disk(const std::string& path) {
 }
 
 // `is_read_once`: a pipe then needs no copy.
-Result<std::shared_ptr<backup::BackupReader>> open_verified(const Call& call,
-                                                            const std::string& path,
+Result<std::shared_ptr<backup::BackupReader>> open_verified(Call& call, const std::string& path,
                                                             const std::string& key_file,
                                                             bool is_read_once = false) {
   ES_TRY(os::FileHandle file,
          is_on_backup_disk(path) ? os::FileHandle() : open_backup(path, key_file));
+  // A local file must open while no board answers.
+  if (!file) ES_CHECK(select_manager(call));
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
   if (!file) return backup::verify_scheduled(call.endpoint, path, passphrase.view());
   if (is_read_once) return backup::verify_with_base(std::move(file), path, passphrase.view());
@@ -132,7 +134,7 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
 }
 
 // `words`: the backup, and the volumes. `new_name`: for the only volume; empty: each keeps its own.
-Status restore_from_backup(const Call& call, const std::vector<std::string>& words,
+Status restore_from_backup(Call& call, const std::vector<std::string>& words,
                            const std::string& key_file, const std::string& node,
                            const std::string& new_name) {
   ES_TRY(const auto file, open_verified(call, words[0], key_file));

@@ -40,7 +40,8 @@ CommandScope scope_of(const Command& command) {
       {CommandScope::kEachNode, "container ls,container stats,system df"},
       // Whoever runs it over ssh has chosen this board.
       {CommandScope::kLocal, "system dial-stdio"},
-      {CommandScope::kOwn, "node add,completion,logout,stack config"}};
+      {CommandScope::kOwn,
+       "node add,completion,logout,stack config,backup inspect,backup extract"}};
   for (const auto& [scope, names] : kScopes) {
     if (std::ranges::count(split_nonempty(names, ','), command.name) > 0) return scope;
   }
