@@ -91,7 +91,8 @@ class FileDiffer {
     if (next == all.end()) return {file_.size, file_.size};
     Extent data = next->range;
     // Blocks must not be cut where only the place changes.
-    while (++next != all.end() && next->range.begin == data.end) data.end = next->range.end;
+    for (++next; next != all.end() && next->range.begin == data.end; ++next)
+      data.end = next->range.end;
     return data;
   }
 
@@ -195,8 +196,8 @@ class FileDiffer {
     const Duration taken = os::steady_now() - begun;
     const std::string_view bytes(buffer.data(), static_cast<size_t>(got));
     if (may_move_ && !has_read_in_place(range, bytes, was_in_place)) note_unsettled(range);
-    if ((round_.read_bytes += bytes.size()) > kUnpacedReadBytes && !round_.is_last &&
-        taken >= kMinDiskReadTime) {
+    round_.read_bytes += bytes.size();
+    if (round_.read_bytes > kUnpacedReadBytes && !round_.is_last && taken >= kMinDiskReadTime) {
       round_.result.paused = round_.result.paused + taken / 2;
       ES_CHECK(round_.cancellation.sleep(taken / 2));
     }

@@ -161,7 +161,8 @@ class FileEvents::Batch {
   }
 
   bool count(size_t bytes) {
-    if ((events_.suspect_bytes_ += bytes + kSuspectOverheadBytes) <= kMaxSuspectBytes) return true;
+    events_.suspect_bytes_ += bytes + kSuspectOverheadBytes;
+    if (events_.suspect_bytes_ <= kMaxSuspectBytes) return true;
     lose_track();
     return false;
   }

@@ -122,6 +122,7 @@ Result<bool> SnapshotSender::send_unused() {
 
 Status SnapshotSender::send_in_use(Writers& writers, const std::string& spool_path) {
   std::vector<TreeDiffer*> differs;
+  differs.reserve(sources_.size());
   for (Source& source : sources_) differs.push_back(&*source.differ);
   // Rounds go directly to the reader for as long as it gains on the tasks.
   for (uint64_t previous_bytes = UINT64_MAX;;) {

@@ -33,8 +33,8 @@ class TreeScan {
       if (count == 0) device = file->info.st_dev;
       // The events are those of one file system.
       if (file->info.st_dev != device) index_.needs_walk = true;
-      if (stops_if_large && index_.is_large(count, bytes += entry_of(file->info).size))
-        return std::optional<Scan>();
+      if (stops_if_large) bytes += entry_of(file->info).size;
+      if (stops_if_large && index_.is_large(count, bytes)) return std::optional<Scan>();
       const bool is_known = known && known->first == file->path;
       ES_CHECK(take(file->path, file->info, is_known ? &known->second : nullptr));
       if (is_known) ++known;

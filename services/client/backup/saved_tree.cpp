@@ -104,7 +104,7 @@ SavedTree::SavedTree()
 
 Status SavedTree::apply(mirrors::Record record, std::optional<WriteLocation> location) {
   ES_CHECK(mirrors::unpack_change(record));
-  const Status changed = change(record, location);
+  Status changed = change(record, location);
   ES_CHECK(files_.spill()->status());
   return changed;
 }
@@ -193,7 +193,7 @@ void SavedTree::cut_out(const File& file, mirrors::Extent range) {
 
 Status SavedTree::add_indexed(const mirrors::Record& entry) {
   if (entry.path.empty()) return {};
-  const Status added =
+  Status added =
       insert(entry.path, {{.type = entry.type, .size_bytes = entry.length}, entry.target});
   ES_CHECK(files_.spill()->status());
   return added;

@@ -63,7 +63,7 @@ Status export_volume(const std::string& endpoint, const ExportedVolume& volume, 
     return "/edgeswarm/v1/volumes/" + path_escape(volume.name) + "/export" +
            query({{"node", volume.node}, {"mirror", volume.mirror}, {"in-use", in_use}});
   };
-  const Status direct = download_to(endpoint, target("refuse"), file);
+  Status direct = download_to(endpoint, target("refuse"), file);
   if (direct.ok() || direct.error().code != Errc::kUnsupported) return direct;
   ES_TRY(const os::FileHandle snapshot, os::create_unnamed_file(temporary_directory));
   const Status received = download_to(endpoint, target("snapshot"), snapshot.get());
