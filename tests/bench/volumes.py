@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures passes, backups and exports of a volume with many files and of one with large files, beside rsync, restic and tar.
 
-A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. The peers have no network, and only restic
-encrypts. All caches are warm.
+A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. The peers have no network, and only
+restic encrypts. All caches are warm.
 """
 import contextlib
 import glob
@@ -128,6 +128,6 @@ def measure(title, count, size_bytes, targets):
 begin("Large volumes")
 if FILES:
     measure(f"{FILES:,} files", FILES, 900, {"first backup": 0.5, "second backup": 0.5, "export": 5, "cp": 3, "first pass": 1.3,
-                                            "pass while a task appends": 0.25})
+                                             "pass while a task appends": 0.25})
 if LARGE_MB:
     measure(f"{LARGE_MB:,} MB", LARGE_MB // 10, 10_000_000, {"first backup": 0.8, "second backup": 1, "first pass": 1.2})
