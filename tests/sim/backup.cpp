@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kRestoreReportTimeout = seconds(30);
 
 Status restore_one_volume(Cluster& cluster, const Board& manager, const state::Tables& saved,
-                          NodeId from, Volume volume, bool has_replicas) {
+                          NodeId from, Volume volume) {
   const state::Tables& tables = *manager.node()->tables();
   volumes::RestoreRequest request{volume.name, from, saved.node(from)->description.hostname,
                                   manager.id()};
@@ -35,8 +35,6 @@ Status restore_one_volume(Cluster& cluster, const Board& manager, const state::T
   const orchestrator::RestoreVolume command{volume.name, from, target->node};
   volume.labels.erase(kHandedOverLabel);
   Board& board = cluster.board(cluster.world().boards_by_node.at(target->node).back());
-  // An import that was never bound does not say from which replica it is, so the client leaves it.
-  if (has_replicas && board.runtime().volumes().contains(volume.name)) return {};
   board.runtime().create_volume(std::move(volume));
   const Instant deadline = cluster.world().schedule.now() + kRestoreReportTimeout;
   for (;; cluster.run(milliseconds(250))) {
@@ -89,13 +87,8 @@ Status restore_backup(Cluster& cluster, const Backup& backup, const std::string&
     if (is_confirmed(cluster.board(i).id())) found.push_back(&cluster.board(i));
   }
   cluster.found_survivors(found);
-  for (const auto& [from, volume] : backup.volumes) {
-    const auto is_replica = [&](const auto& other) {
-      return other.first != from && other.second.name == volume.name;
-    };
-    ES_CHECK(restore_one_volume(cluster, manager, saved, from, volume,
-                                std::ranges::any_of(backup.volumes, is_replica)));
-  }
+  for (const auto& [from, volume] : backup.volumes)
+    ES_CHECK(restore_one_volume(cluster, manager, saved, from, volume));
   ES_CHECK(cluster.command(orchestrator::FinishRestore{}));
   return {};
 }
