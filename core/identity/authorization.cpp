@@ -63,7 +63,7 @@ constexpr Rule kRules[] = {
     {K::kLeaving, "Leaving", kFromMembers, kToLeader, kShort, kSmall, 4},
     // A leader that was demoted must be able to answer that the session is over.
     {K::kSessionCheck, "SessionCheck", kFromMembers, kToAll, kShort, kSmall, 4},
-    {K::kSessionState, "SessionState", kFromLeader, kToAll, kShort, kSmall, 4},
+    {K::kSessionState, "SessionState", kFromMembers, kToAll, kShort, kSmall, 4},
     // A follower challenges, too, if a board claims to be the leader's node.
     {K::kIdentityChallenge, "IdentityChallenge", kFromManagers, kToAll, kShort, kSmall, 4},
     {K::kIdentityReply, "IdentityReply", kFromMembers, kToManagers, kShort, kSmall, 4},

@@ -257,7 +257,11 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
             receive_session_info(step, sender, body, incarnation, relay);
           },
           [&](const wire::Assignments& body) { session_.receive(step, sender, body); },
-          [&](const wire::SessionState& body) { session_.receive(step, sender, body); },
+          [&](const wire::SessionState& body) {
+            // A leader that has become a worker can end the session, but cannot keep it open.
+            session_.receive(step, sender,
+                             from.role == NodeRole::kManager ? body : wire::SessionState{});
+          },
           [&](const wire::StatusAck& body) {
             if (is_followed) agent_.acknowledged(body);
           },

@@ -103,6 +103,18 @@ bool has_begun_group(const state::Draft& draft, const RestoreRequest& request) {
   });
 }
 
+// Returns true if an interrupted restore has imported this data on the manager. An import of the same
+// name may also be that of another replica, whose board has returned meanwhile.
+bool is_imported_on_manager(const state::Draft& draft, const RestoreRequest& request) {
+  const state::Ref<VolumeCopy> copy = state::copy_on(draft, request.name, request.manager);
+  const state::Ref<Node> manager = draft.node(request.manager);
+  const auto saved = request.saved.find(request.name);
+  return copy && manager && copy->state == CopyState::kUnbound &&
+         copy->meta.created_index >= manager->meta.created_index &&
+         (copy->lineage.data == 0 || saved == request.saved.end() ||
+          copy->lineage.data == saved->second.data);
+}
+
 // An unbound copy belongs to its board, as that of a global service does. The new manager gets
 // that of the board with its name, or else any.
 bool suits_manager(const state::Draft& draft, const VolumeCopy& copy, const Node& manager) {
@@ -266,13 +278,8 @@ Result<RestoreTarget> restore_target(const state::Draft& draft, const RestoreReq
     ES_TRY(const NodeId holder, newer_mirror(draft, request, copy));
     if (!holder.empty()) return RestoreTarget{holder, {}, RestoreStep::kPromote};
   }
-  // An interrupted restore has imported it there. After the first run, a task or a user may have made an
-  // empty one.
-  const state::Ref<VolumeCopy> imported = state::copy_on(draft, request.name, request.manager);
-  if (is_first_run && imported && imported->state == CopyState::kUnbound &&
-      draft.node(request.manager) &&
-      imported->meta.created_index >= draft.node(request.manager)->meta.created_index)
-    return RestoreTarget{request.manager};
+  // After the first run, a task or a user may have made an empty one.
+  if (is_first_run && is_imported_on_manager(draft, request)) return RestoreTarget{request.manager};
   return target_of_bound(draft, request, copy, replacement.get());
 }
 

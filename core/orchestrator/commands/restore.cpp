@@ -69,9 +69,15 @@ Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft&
   copy.is_provisional = !command.is_requested;
   if (command.is_requested ||
       (command.to != command.from && state::copy_on(draft, command.name, command.from))) {
-    ES_TRY(const state::Ref<VolumeCopy> lost,
-           command.is_requested ? given_up_copy(command, draft, context.liveness)
-                                : volumes::lost_copy(draft, command.name, command.from));
+    const auto found = command.is_requested ? given_up_copy(command, draft, context.liveness)
+                                            : volumes::lost_copy(draft, command.name, command.from);
+    // A board has returned with the data during the import. Under its name, a task could open that.
+    if (!found.ok() && !command.is_requested && imported->state == CopyState::kUnbound &&
+        draft.cluster()->restored_at != WallTime{}) {
+      volumes::abandon_copy(draft, *imported, {SetAsideReason::kRestored, command.name});
+      return CommandResult{copy.id.to_string(), {found.error().message}};
+    }
+    ES_TRY(const state::Ref<VolumeCopy> lost, found);
     if (lost->id == copy.id || (command.is_requested && volumes::split_brain_rival(draft, *lost)))
       return conflict("another board has a copy; see `edgeswarm status`");
     // Only a user's choice holds whatever the old board brings. Otherwise, the records decide.

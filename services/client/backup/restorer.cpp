@@ -421,7 +421,7 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
   ES_CHECK(imported);
   const Status bound = bind_imported(endpoint_, volume.saved.name, part.node, node, false);
   if (!bound.ok() && bound.error().code == Errc::kConflict) {
-    say("The restored copy of " + volume.title() + " is not used: " + bound.error().message + ".");
+    say("The restored copy of " + volume.title() + " is set aside: " + bound.error().message + ".");
     return {};
   }
   ES_CHECK(bound);

@@ -226,7 +226,8 @@ Status bind_imported(const std::string& endpoint, const std::string& name, NodeI
        !bound.ok() && bound.error().code == Errc::kNotFound && poll.next();)
     bound = EngineClient(endpoint).post(target);
   ES_CHECK(bound);
-  return {};
+  const std::string unused = text_at(*bound, "/Warnings/0");
+  return unused.empty() ? Status() : conflict(unused);
 }
 
 Status begin_replacements(const std::string& endpoint, const std::vector<RestoreSource>& sources,

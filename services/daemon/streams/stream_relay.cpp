@@ -200,7 +200,8 @@ void StreamRelay::on_timer() {
     flush(key, stream);
     if (stream.endpoint && !stream.is_over) stream.endpoint->tick();
     if (stream.is_over || stream.has_ended()) continue;
-    if (is_timed_out(key, stream) || ports_.is_down(key.peer))
+    // A node that shuts down counts as down while it still sends the last pass to its mirrors.
+    if (is_timed_out(key, stream) || (key.is_own && ports_.is_down(key.peer)))
       reset(key, stream, kNoAnswer);
     else if (stream.endpoint && stream.unsent.empty() &&
              ports_.loop.now() - stream.sent_at >= ports_.keepalive_interval)

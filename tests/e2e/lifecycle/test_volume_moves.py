@@ -140,6 +140,13 @@ def test_idle_mirror_writes_nothing(lab):
     lab["m1"].es("volume", "update", "--label-add", "edgeswarm.volume.mirror=3s", "idle")
     holder = wait_for_mirror(lab, "idle")
     directory = mirrors_with(lab, "marker")[holder].parent.parent
+    # The label changes the volume's record, which may miss the first pass.
+    ages = []
+
+    def has_passed_again():
+        ages.append(int(re.search(r"(\d+)s old", lab["m1"].es("volume", "ls", "--format", "{{.Mirror}}"))[1]))
+        return ages[-1] < max(ages)
+    wait_for("a second pass", has_passed_again, 30)
 
     def written():
         files = subprocess.check_output(["find", directory, "-printf", "%p %C@\n"])

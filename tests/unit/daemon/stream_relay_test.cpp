@@ -31,7 +31,7 @@ struct StreamFixture {
                 in_flight.push_back(envelope);
               return Status();
             },
-            [](NodeId) { return false; },
+            [this](NodeId one) { return one == down; },
             [this](NodeId, const wire::StreamTarget&, const Done<os::FileHandle>& done) {
               done(refusal ? Result<os::FileHandle>(*refusal) : connect_to(task));
             },
@@ -77,6 +77,7 @@ struct StreamFixture {
 
   Duration keepalive_interval = seconds(10);
   int messages_to_lose = 0;
+  NodeId down = {};
   std::optional<Error> refusal = {};
   std::vector<driver::Envelope> in_flight = {};
   std::optional<Status> answer = {};
@@ -125,6 +126,19 @@ TEST_CASE("a lost segment ends the stream before any later byte") {
   REQUIRE(write(it.task.get(), "two", 3) == 3);
   CHECK(it.read_to_end(it.client).empty());
   CHECK(it.read_to_end(it.task).empty());
+}
+
+TEST_CASE("a node that counts as down may go on with a stream that it has opened") {
+  StreamFixture it{.keepalive_interval = milliseconds(100)};
+  it.open();
+  it.down = it.kManager;
+  it.run_until([&] {
+    return !it.in_flight.empty() &&
+           std::holds_alternative<wire::StreamOutput>(it.in_flight.back().content);
+  });
+  REQUIRE(write(it.client.get(), "last", 4) == 4);
+  it.client = {};
+  CHECK(it.read_to_end(it.task) == "last");
 }
 
 TEST_CASE("both ends of a stream close when the link falls silent") {

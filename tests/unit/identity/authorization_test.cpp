@@ -44,7 +44,7 @@ constexpr Row kTable[] = {
     {"Removed", "ml", "ml", "-"},
     {"Leaving", "-", "-", "wuml"},
     {"SessionCheck", "wuml", "wuml", "wuml"},
-    {"SessionState", "l", "l", "l"},
+    {"SessionState", "wuml", "wuml", "wuml"},
     {"IdentityChallenge", "ml", "ml", "ml"},
     {"IdentityReply", "-", "wuml", "wuml"},
     {"FenceClone", "ml", "ml", "ml"},
