@@ -14,6 +14,7 @@ namespace es::agent {
 void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
                     const std::vector<ports::AdoptedContainer>& containers) {
   admission_.restore(wall, std::move(records), containers);
+  for (auto& [id, local] : controller_.tasks().assigned) volumes_.add_kept_volumes(local);
   offline_at_ = now + kOfflineDelay;
 }
 
@@ -95,7 +96,8 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
   report->session = receiver_.session();
   // The leader keeps the record of a missing volume while a task may still create it.
   for (const auto& [id, status] : report->observations) {
-    if (is_terminal(status.state) && mounts_data(*tasks().at(id).task.spec))
+    const LocalTask& local = tasks().at(id);
+    if (is_terminal(status.state) && (mounts_data(*local.task.spec) || !local.volumes.empty()))
       volumes_.mark_unreported();
   }
   report->inventory = volumes_.take_inventory(now);

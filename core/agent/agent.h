@@ -62,8 +62,11 @@ class Agent {
   void set_description(NodeDescription node) { node_ = std::move(node); }
   DiskFault disk_fault() const { return node_.board.disk_fault; }
 
-  // Takes all named volumes of this node.
-  void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
+  // Takes all volumes of this node, except those that end with their tasks.
+  void set_volumes(std::vector<VolumeSummary> all) {
+    volumes_.set_inventory(std::move(all));
+    for (auto& [id, local] : controller_.tasks().assigned) volumes_.add_kept_volumes(local);
+  }
   NodeVolumes& volumes() { return volumes_; }
   const NodeVolumes& volumes() const { return volumes_; }
   // The result of ScanPaths.

@@ -8,7 +8,9 @@
 #include "core/base/ascii.h"
 #include "core/base/hash.h"
 #include "core/model/placeholders.h"
+#include "core/model/stack.h"
 #include "core/model/task_volumes.h"
+#include "core/model/volume_mirror.h"
 
 namespace es::agent {
 
@@ -18,7 +20,6 @@ constexpr const char* kDefaultPath =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr Duration kDefaultStopGracePeriod = seconds(10);  // as in Docker
 constexpr size_t kShortIdLength = 12;
-constexpr size_t kMaxImageVolumes = 64;  // one task must not use up the volumes of its node
 
 std::string_view variable_name(std::string_view assignment) {
   return assignment.substr(0, assignment.find('='));
@@ -80,13 +81,6 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
   return line;
 }
 
-// "SERVICE-ID-SLOT-HASH": it stays the same if other mounts come or go.
-std::string kept_volume(const Task& task, const std::string& target) {
-  Hash64 hash;
-  hash.add(normalized_path(target));
-  return anonymous_volume_prefix(task) + std::to_string(hash.value() >> 24);
-}
-
 // A tmpfs stands for the key `tmpfs` of a Compose file, and so is empty at each start.
 bool passes_to_successor(const Task& task, const Mount& anonymous) {
   return keeps_anonymous_volumes(task) &&
@@ -111,9 +105,12 @@ std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
   size_t count = 0;
   for (Mount& mount : mounts) {
     if (!mount.is_volume() || !mount.source.empty()) continue;
-    mount.source = passes_to_successor(task, mount) ? kept_volume(task, mount.target)
-                                                    : anonymous_volume(task.id, count++);
+    const bool is_kept = passes_to_successor(task, mount);
+    mount.source = is_kept ? kept_volume(task, mount.target) : anonymous_volume(task.id, count++);
     mount.volume.labels[kAnonymousLabel] = "";
+    if (!is_kept) continue;
+    mount.volume.labels[kStackLabel] = label_value(spec.labels, kStackLabel);
+    mount.volume.labels[kTargetLabel] = normalized_path(mount.target);
   }
   return mounts;
 }
@@ -129,6 +126,7 @@ ports::VolumeContent* content_for(const ArchiveTarget& target, ports::ContainerC
     ports::VolumeContent& content = config.volume_contents[mount.source];
     content.replaces = target.use == ArchiveUse::kReplace;
     content.serial = target.serial;
+    content.on_conflict = target.on_conflict;
     return &content;
   }
   return nullptr;

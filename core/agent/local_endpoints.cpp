@@ -17,7 +17,12 @@ void LocalEndpoints::correct(UpdateNetwork& update, const TrafficOf& traffic_of)
   for (const wire::NetworkStateId id : update.removed) own_.erase(TaskId{id.bits});
   for (wire::NetworkState& state : update.put) {
     auto* endpoint = std::get_if<wire::Endpoint>(&state);
-    if (endpoint == nullptr || endpoint->node != self_) continue;
+    if (endpoint == nullptr) continue;
+    // A task that was pending in a backup may have run here, and have got another node since the restore.
+    if (endpoint->node != self_) {
+      own_.erase(endpoint->id);
+      continue;
+    }
     Own& own = own_[endpoint->id] = {
         *endpoint, {endpoint->is_running, endpoint->is_fallback, endpoint->is_starting}};
     if (own.follow(traffic_of)) *endpoint = own.endpoint;

@@ -89,7 +89,8 @@ struct LocalTask {
   // this status, whatever happens here.
   std::optional<TaskStatus> logged_terminal_status;
 
-  std::vector<std::string> volumes;  // that it mounts by name
+  std::vector<std::string>
+      volumes;  // that it mounts by name, and the anonymous ones that its slot keeps
   std::vector<BindSource> bind_sources;
   bool is_adopted = false;  // an earlier daemon has started its container
   // Its record says that it runs, but this daemon has found no process of it. A container without a

@@ -232,6 +232,36 @@ const VolumeSummary* NodeVolumes::absent_volume_of(const LocalTask& local) const
   return found == volumes_->end() ? nullptr : &*found;
 }
 
+void NodeVolumes::add_kept_volumes(LocalTask& local) const {
+  if (!has_compose_defaults(*local.task.spec)) return;
+  const auto add = [&](const std::string& name) {
+    if (may_get_kept_volume(local.task, name) && std::ranges::count(local.volumes, name) == 0)
+      local.volumes.push_back(name);
+  };
+  for (size_t i = 0; volumes_ && i < volumes_->size(); ++i) add((*volumes_)[i].name);
+  std::ranges::for_each(unconfirmed_, add);
+  std::ranges::for_each(without_lease_, add);
+  for (size_t i = 0; assignments_ && i < assignments_->incoming.size(); ++i) {
+    if (assignments_->incoming[i].promoted_at) add(assignments_->incoming[i].name);
+  }
+}
+
+bool NodeVolumes::is_only_shared_writer(const LocalTask& local) const {
+  if (!local.task.is_only_replica || paths_.ties(local)) return false;
+  bool writes = false;
+  for (const Mount& mount : local.task.spec->container.mounts) {
+    const VolumeSummary* const volume = mount.is_volume() ? find_volume(mount.source) : nullptr;
+    if (volume != nullptr && volume->is_bindable) return false;
+    const bool is_shared =
+        mount.type == MountType::kBind
+            ? has_shared_binds(*local.task.spec) && !mount.source.ends_with(".sock")
+            : Volume{{}, {}, mount.volume.driver.options}.is_nfs() ||
+                  (volume != nullptr && volume->traits.is_nfs);
+    writes = writes || (is_shared && !mount.read_only);
+  }
+  return writes;
+}
+
 std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name) const {
   if (is_abandoned(name)) return "waiting until volume " + name + " is set aside";
   if (is_in_transit(name)) return "waiting for the move of volume " + name;

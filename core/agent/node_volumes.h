@@ -72,6 +72,14 @@ class NodeVolumes {
   bool was_promoted(VolumeMirrorId id, const std::string& name) const;
   // Returns a named or anonymous volume of the task that is absent; null if there is none.
   const VolumeSummary* absent_volume_of(const LocalTask& local) const;
+  // Adds the anonymous volumes that the task's slot keeps to `local.volumes`, as far as they are known.
+  void add_kept_volumes(LocalTask& local) const;
+  // Returns true if the task may write to storage that other nodes reach, too, and nothing ties it to this
+  // node. If this node is cut off, another one then starts a second writer.
+  bool is_only_shared_writer(const LocalTask& local) const;
+  // See node::IsolationFence.
+  void set_isolated(bool is_isolated) { is_isolated_ = is_isolated; }
+  bool is_isolated() const { return is_isolated_; }
   // Returns why no container may open the volume now; nothing if one may.
   std::optional<std::string> obstacle_to_open(const std::string& name) const;
 
@@ -102,6 +110,7 @@ class NodeVolumes {
   std::optional<std::vector<MirrorSummary>> mirrors_;
   Instant mirrors_seen_at_;  // their ages count from this time
   bool is_reported_ = false;
+  bool is_isolated_ = false;
   std::optional<wire::VolumeAssignments> assignments_;
   MirrorRequest::Accept accepted_;
   std::map<std::string, Instant> requested_at_;  // by the keys of Requests

@@ -49,7 +49,10 @@ void SecretStore::restore(std::vector<StoredFile> records) {
 }
 
 void SecretStore::apply(const wire::Assignments& assignments, std::vector<Effect>& effects) {
-  for (const FileId id : assignments.removed_files) assigned_.erase(id);
+  for (const FileId id : assignments.removed_files) {
+    assigned_.erase(id);
+    partial_set_ids_.erase(id);
+  }
   for (const StoredFile& file : assignments.files) {
     assigned_.insert(file.id);
     if (assignments.complete) partial_set_ids_.insert(file.id);

@@ -79,6 +79,7 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
   TaskWait wait = is_offline_ ? local_dependency_to_wait_for(local.task, tasks_.assigned)
                               : *local.task.waits_for;
   std::optional<std::string> message;
+  volumes_.add_kept_volumes(local);
   if (wait.empty() || local.ignores_dependencies) wait = wait_for_network_owner(tasks_, local.task);
   if (!wait.empty())
     message = wait.message();
@@ -94,6 +95,8 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
 
 // Returns the status message of a prepared task that cannot open its data yet.
 std::optional<std::string> TaskController::wait_for_data(const LocalTask& local) const {
+  if (volumes_.is_isolated() && volumes_.is_only_shared_writer(local))
+    return "waiting until this node hears another one, because that may write to the same storage";
   for (const std::string& volume : local.volumes) {
     if (auto obstacle = volumes_.obstacle_to_open(volume)) return obstacle;
     // With start-first, and among replicas, the other task is not stopping when this one starts.

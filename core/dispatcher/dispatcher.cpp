@@ -10,6 +10,7 @@
 #include "core/model/floating_address.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_devices.h"
+#include "core/model/task_volumes.h"
 #include "core/state/change.h"
 
 namespace es::dispatcher {
@@ -30,6 +31,12 @@ bool is_followed(const state::Ref<Service>& service) {
   return service && service->spec.labels.contains(kFollowLabel);
 }
 
+bool is_only_replica(const state::Ref<Service>& service) {
+  if (!service || !service->spec.mode.replicated || slot_count_of(service->spec.mode) != 1)
+    return false;
+  return mounts_named_volume(*service->spec.task) || has_shared_binds(*service->spec.task);
+}
+
 // Adds what the node needs of the service's labels: whether the floating address follows it, and those
 // that the container's placeholders read. The tables do not store them for each task.
 Task with_service_labels(const state::Tables& tables, Task task) {
@@ -38,6 +45,7 @@ Task with_service_labels(const state::Tables& tables, Task task) {
     return file && reads_service_labels(file->spec);
   };
   task.is_followed = is_followed(tables.service(task.service_id));
+  task.is_only_replica = is_only_replica(tables.service(task.service_id));
   const ContainerSpec& container = task.spec->container;
   if (!reads_service_labels(container) && std::ranges::none_of(files_of(container), reads))
     return task;
@@ -179,15 +187,22 @@ void Dispatcher::track(const state::Altered<Network>& network) {
 }
 
 void Dispatcher::track(const state::Altered<Service>& service) {
+  const bool has_new_spec =
+      !service.before || !service.after || service.before->spec != service.after->spec;
   for (const state::Ref<Service>& one : {service.before, service.after}) {
     if (one && names_devices(*one->spec.task)) have_device_names_changed_ = true;
     if (one && has_bind_sources(*one->spec.task)) have_host_paths_changed_ = true;
+    if (one && has_new_spec &&
+        (mounts_named_volume(*one->spec.task) || one->spec.labels.contains(kStackLabel)))
+      volume_names_.reset();
   }
   if (service.before && service.after &&
       service.before->spec.labels != service.after->spec.labels &&
       reads_service_labels(service.after->spec.task->container))
     changed_services_.insert(service.after->id);
-  if (service.before && service.after && is_followed(service.before) != is_followed(service.after))
+  if (service.before && service.after &&
+      (is_followed(service.before) != is_followed(service.after) ||
+       is_only_replica(service.before) != is_only_replica(service.after)))
     relabelled_services_.insert(service.after->id);
   const auto before = entry_of(service.before);
   const auto after = entry_of(service.after);
@@ -209,7 +224,9 @@ void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
     if (one->state == CopyState::kAbandoned || !one->mirrors.empty() ||
         !one->promoted_from.empty() || one->is_discarded() || !one->replacement.empty())
       dirty_.insert(one->node_id);
-    if (sends_record(*one) || one->is_host_path()) dirty_.insert(one->node_id);
+    if (sends_record(*one) || one->is_host_path() || !copy.before || !copy.after ||
+        copy.before->claims != copy.after->claims)
+      dirty_.insert(one->node_id);
     // After a restore, a new epoch frees an owner whose mirror the tables do not have.
     if (one->failover.epoch != 0) dirty_.insert(one->node_id);
     for (const VolumeMirror& mirror : one->mirrors) dirty_.insert(mirror.node_id);
@@ -278,7 +295,11 @@ void Dispatcher::update_tunnel_need(const state::Tables& tables) {
   for (const auto& [node, session] : sessions_) dirty_.insert(node);
 }
 
-void Dispatcher::update_host_paths(const state::Tables& tables) {
+void Dispatcher::update_mount_sources(const state::Tables& tables) {
+  if (!volume_names_) {
+    volume_names_.emplace(state::Draft(tables));
+    for (const auto& [id, copy] : tables.rows<VolumeCopy>()) dirty_.insert(copy->node_id);
+  }
   if (!std::exchange(have_host_paths_changed_, false)) return;
   std::set<std::string> paths;
   for (const auto& [id, service] : tables.rows<Service>()) {
@@ -363,7 +384,7 @@ std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables
   std::vector<Outgoing> out;
   update_tunnel_need(tables);
   update_device_names(tables);
-  update_host_paths(tables);
+  update_mount_sources(tables);
   update_followed_tasks(tables);
   fan_out_changes(tables);
   for (const NodeId node : std::exchange(network_dirty_, {})) {
@@ -442,7 +463,7 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const TaskId task : removed_tasks(tables, node, session)) {
     if (!flush.remove(task)) return;
   }
-  wire::VolumeAssignments volumes = volume_assignments(tables, node);
+  wire::VolumeAssignments volumes = volume_assignments(tables, node, *volume_names_);
   volumes.paths = host_paths_;
   if (session.volumes != volumes && !flush.put(volumes)) return;
   const ImageRetention images = keepers_.retention_of(node);

@@ -14,6 +14,7 @@
 #include "core/dispatcher/dependency_watch.h"
 #include "core/dispatcher/image_keepers.h"
 #include "core/dispatcher/session.h"
+#include "core/state/data_use.h"
 #include "core/state/event.h"
 #include "core/state/tables.h"
 #include "core/wire/session.h"
@@ -74,7 +75,7 @@ class Dispatcher {
   template <class T>
   void track(const state::Altered<T>&) {}
   void update_tunnel_need(const state::Tables& tables);
-  void update_host_paths(const state::Tables& tables);
+  void update_mount_sources(const state::Tables& tables);
   void update_device_names(const state::Tables& tables);
   void update_followed_tasks(const state::Tables& tables);
   void send_again(const Task& task);
@@ -112,6 +113,7 @@ class Dispatcher {
   bool have_device_names_changed_ = true;
   std::vector<std::string> host_paths_;  // the bind sources of all services; sorted
   bool have_host_paths_changed_ = true;
+  std::optional<state::VolumeNames> volume_names_;  // not set: a service has changed since
   uint64_t last_session_;
 };
 

@@ -25,8 +25,10 @@ bool sends_record(const VolumeCopy& copy) {
          !copy.is_host_path() && !copy.is_old_copy() && (copy.lineage.data == 0 || copy.mirror);
 }
 
-wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node) {
+wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node,
+                                           const state::VolumeNames& names) {
   wire::VolumeAssignments all;
+  const state::Draft draft(tables);
   for (const auto& copy : tables.copies_mirrored_on(node)) {
     for (const VolumeMirror& mirror : copy->mirrors) {
       if (mirror.node_id != node) continue;
@@ -54,6 +56,9 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
           {copy->promoted_from, {}, copy->name, false, copy->created_at, copy->leased_epoch});
       continue;
     }
+    if (std::string service = copy->is_host_path() ? "" : names.service_of(draft, *copy);
+        !service.empty())
+      all.named[copy->name] = std::move(service);
     if (sends_record(*copy))
       all.records.push_back({copy->name, copy->created_at, record_of(*copy)});
     if (!copy->replacement.empty()) all.replacements[copy->name] = copy->replacement;

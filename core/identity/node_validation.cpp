@@ -237,8 +237,11 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
   for (VolumeSummary& one : volumes) {
     sanitize_mirror_settings(one.mirror);
     sanitize_record(one.record);
+    for (std::string* text : {&one.traits.stack, &one.traits.target, &one.traits.conflict})
+      *text = one_line(shortened(*text, kMaxPassErrorBytes));
     if (one.set_aside && (one.set_aside->reason > SetAsideReason::kReplaced ||
-                          !check_volume_name(one.set_aside->original_name).ok()))
+                          one.set_aside->original_name.size() > kMaxPassErrorBytes ||
+                          !check_data_name(one.set_aside->original_name).ok()))
       one.set_aside.reset();
     if (one.set_aside && one.set_aside->verdict &&
         (one.set_aside->verdict->kinship > Kinship::kUnrelated ||

@@ -12,6 +12,7 @@ namespace {
 constexpr std::string_view kBackupTimeExample = "20270131T030000Z";
 constexpr std::string_view kBaseMark = "-base-";
 constexpr std::string_view kGapsMark = "-incomplete-";
+constexpr std::string_view kManualMark = "-manual";
 
 // Six digits make the names sort by age.
 std::string backup_number_text(uint32_t number) {
@@ -24,7 +25,8 @@ std::string backup_number_text(uint32_t number) {
 std::string BackupFile::name() const {
   return backup_number_text(number) + "-" + time +
          (base == 0 ? "" : std::string(kBaseMark) + backup_number_text(base)) +
-         (gaps == 0 ? "" : std::string(kGapsMark) + backup_number_text(gaps)) + ".backup";
+         (gaps == 0 ? "" : std::string(kGapsMark) + backup_number_text(gaps)) +
+         std::string(is_manual ? kManualMark : "") + ".backup";
 }
 
 std::optional<BackupFile> BackupFile::parse(std::string_view name) {
@@ -34,6 +36,7 @@ std::optional<BackupFile> BackupFile::parse(std::string_view name) {
     file.base = leading_number<uint32_t>(name.substr(at + kBaseMark.size()));
   if (const size_t at = name.find(kGapsMark); at != name.npos)
     file.gaps = leading_number<uint32_t>(name.substr(at + kGapsMark.size()));
+  file.is_manual = name.find(kManualMark) != name.npos;
   if (file.number == 0 || file.name() != name) return std::nullopt;
   return file;
 }
@@ -62,12 +65,16 @@ std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint
   std::set<uint32_t> newer_gaps;
   uint32_t newer = 0;
   uint32_t newer_complete = 0;
+  uint32_t newer_scheduled = 0;  // of the complete ones
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
     const bool is_last_of_its_kind = newer_complete == 0 && newer_gaps.size() < kMaxKindsOfGaps &&
                                      newer_gaps.insert(file->gaps).second;
-    const bool is_kept =
-        file->gaps == 0 ? newer_complete++ < keep : newer < keep_incomplete || is_last_of_its_kind;
+    const bool is_kept = file->gaps == 0
+                             ? (file->is_manual ? newer_complete : newer_scheduled) < keep
+                             : newer < keep_incomplete || is_last_of_its_kind;
     ++newer;
+    newer_complete += file->gaps == 0;
+    newer_scheduled += file->gaps == 0 && !file->is_manual;
     if (is_kept)
       needed_bases.insert(file->base);
     else if (!needed_bases.contains(file->number))

@@ -24,6 +24,7 @@ struct BackupFile {
   // A number that is equal for files that lack the same parts; 0: the file is complete.
   uint32_t gaps = 0;
   uint64_t size_bytes = 0;
+  bool is_manual = false;  // `backup run` has made it
 
   // Returns what follows "edgeswarm-CLUSTER-" in its name.
   std::string name() const;
@@ -39,7 +40,8 @@ bool is_full_file_due(const std::vector<BackupFile>& files);
 
 // A complete file expires when `keep` newer ones are complete, and an incomplete one when there are
 // `keep_incomplete` newer ones of any kind, of which one is complete or lacks the same parts. So a board
-// that dies does not push its last backup off the disk. A base lasts as long as a file needs it.
+// that dies does not push its last backup off the disk. Manual files do not count against
+// scheduled ones. A base lasts as long as a file needs it.
 // The result has the newest first, so that an interrupted removal leaves no file without its base.
 std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint32_t keep,
                                       uint32_t keep_incomplete);

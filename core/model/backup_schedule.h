@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/volume_copy.h"
 
 namespace es {
 
@@ -17,6 +19,8 @@ namespace es {
 constexpr size_t kMinPassphraseBytes = 12;
 constexpr uint32_t kDefaultKeptBackups = 7;
 constexpr uint32_t kMaxKeptBackups = 1'000;
+// See BackupSchedule::takes_large_directories.
+constexpr uint64_t kMaxUnaskedBackupBytes = 1'000'000'000;
 
 // When backups are made, where they go, and what they have.
 struct BackupSpec {
@@ -27,7 +31,7 @@ struct BackupSpec {
   uint32_t keep = kDefaultKeptBackups;  // how many complete backups stay, 1 to 1,000
   bool has_images = true;               // the loaded images are included
   bool has_volumes = true;              // the named volumes are included
-  bool has_bind_volumes = false;        // so are the directories of volumes with o=bind
+  bool has_bind_volumes = false;        // volumes with o=bind are included whatever their size
   bool allows_system_disk = false;  // the directory may be on the disk of / or of the daemon's data
 
   static constexpr auto kFields = field_list(
@@ -50,12 +54,19 @@ struct BackupRun {
   std::string warnings = {};  // lines, such as about data that no backup can have
   // The one of these that is about the files in the directory or their disk; empty if there is none.
   std::string storage_warning = {};
+  std::string left_out = {};   // names the directories that did not fit; the file has all else
+  std::string undecided = {};  // names those above kMaxUnaskedBackupBytes that wait for a label
+  // The host directories and the volumes with o=bind that the file has, as far as the list has room.
+  std::vector<VolumeCopyId> directories = {};
 
   static constexpr auto kFields = field_list(
       field(1, "EndedAt", &BackupRun::ended_at), field(2, "Duration", &BackupRun::duration),
       field(3, "File", &BackupRun::file), field(4, "Size", &BackupRun::size_bytes),
       field(5, "Error", &BackupRun::error), field(6, "Warnings", &BackupRun::warnings),
-      field(7, "StorageWarning", &BackupRun::storage_warning));
+      field(7, "StorageWarning", &BackupRun::storage_warning),
+      field(8, "LeftOut", &BackupRun::left_out, since(13)),
+      field(9, "Undecided", &BackupRun::undecided, since(13)),
+      field(10, "Directories", &BackupRun::directories, since(13)));
   bool operator==(const BackupRun&) const = default;
 };
 
@@ -71,7 +82,11 @@ struct BackupSchedule {
   uint32_t failures = 0;      // in a row, since the last due time or request
   std::optional<BackupRun> last_run = {};
   std::optional<BackupRun> last_success = {};
+  // A schedule that an earlier version has set lacks this, because its disk was not chosen for them.
+  bool takes_large_directories = false;
 
+  // The first run belongs to the schedule, although a user waits for it.
+  bool is_run_by_hand() const { return is_requested && last_run.has_value(); }
   // Returns the due time of the next run, apart from retries. It is in the past while that run has
   // not ended, and there is none after the year 2199.
   std::optional<WallTime> due_at(WallTime now) const;
@@ -88,7 +103,8 @@ struct BackupSchedule {
       field(5, "ChangedAt", &BackupSchedule::changed_at),
       field(6, "Failures", &BackupSchedule::failures),
       field(7, "LastRun", &BackupSchedule::last_run),
-      field(8, "LastSuccess", &BackupSchedule::last_success));
+      field(8, "LastSuccess", &BackupSchedule::last_success),
+      field(9, "LargeDirectories", &BackupSchedule::takes_large_directories, since(13)));
   bool operator==(const BackupSchedule&) const = default;
 };
 

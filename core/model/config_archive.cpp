@@ -18,17 +18,22 @@ std::string_view target_prefix_of(ArchiveUse use) {
 
 std::string config_target_of(const ArchiveTarget& archive, size_t part) {
   return std::string(target_prefix_of(archive.use)) + std::to_string(part) +
-         (archive.serial == 0 ? "" : "-" + std::to_string(archive.serial)) + archive.path;
+         (archive.serial == 0 ? "" : "-" + std::to_string(archive.serial)) +
+         (archive.on_conflict == ConflictChoice::kNone ? "" : "-") +
+         std::string(to_string(archive.on_conflict)) + archive.path;
 }
 
 std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target) {
   for (const ArchiveUse use : {ArchiveUse::kMount, ArchiveUse::kFill, ArchiveUse::kReplace}) {
     const std::string_view prefix = target_prefix_of(use);
     if (!config_target.starts_with(prefix)) continue;
-    if (const size_t slash = config_target.find('/', prefix.size()); slash != config_target.npos)
-      return ArchiveTarget{
-          use, std::string(config_target.substr(slash)),
-          leading_number<uint64_t>(cut_at(config_target.substr(0, slash), '-').second)};
+    const size_t slash = config_target.find('/', prefix.size());
+    if (slash == config_target.npos) continue;
+    const auto [serial, choice] = cut_at(cut_at(config_target.substr(0, slash), '-').second, '-');
+    ArchiveTarget target{use, std::string(config_target.substr(slash)),
+                         leading_number<uint64_t>(serial)};
+    static_cast<void>(from_string(choice, target.on_conflict));
+    return target;
   }
   return std::nullopt;
 }

@@ -9,9 +9,10 @@
 //   /.edgeswarm/replace/PART/PATH  the same, after the volume's data is set aside
 //
 // The parts are joined in the order of the specification; PART only makes their targets differ.
-// It may continue with a dash and a serial number.
+// It may continue with a dash and a serial number, and then with a dash and a ConflictChoice.
 // A large one is the only layer of an image, which a label of the container names with such a target.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -19,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/fields.h"
 #include "core/base/id.h"
 
 namespace es {
@@ -34,11 +36,19 @@ constexpr size_t kMaxFillArchiveBytes = 64 << 20;
 
 enum class ArchiveUse : uint8_t { kMount, kFill, kReplace };
 
+// Which version a volume gets of a file that both the project and a container have changed.
+enum class ConflictChoice : uint8_t { kNone, kProject, kBoard };
+constexpr auto enum_names(ConflictChoice) {
+  using enum ConflictChoice;
+  return std::array{EnumName{kNone, ""}, EnumName{kProject, "project"}, EnumName{kBoard, "board"}};
+}
+
 struct ArchiveTarget {
   ArchiveUse use = ArchiveUse::kMount;
   std::string path;  // absolute, in the container
   // Higher for a later deploy of the source, so that a node can tell a rollback; 0: unknown.
   uint64_t serial = 0;
+  ConflictChoice on_conflict = ConflictChoice::kNone;  // Without one, the board's file stays.
 };
 
 // Returns the target of the config with this part, counted from 0.

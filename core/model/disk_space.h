@@ -23,6 +23,10 @@ struct DiskSpace {
   // Room is low below a tenth of the disk, but large disks do not need that much. It is critical below half of that.
   int64_t low_bytes() const { return std::min<int64_t>(total_bytes / 10, 1'000'000'000); }
   int64_t low_inodes() const { return std::min<int64_t>(total_inodes / 10, 100'000); }
+  // Returns how much can be written before the room is low.
+  uint64_t spare_bytes() const {
+    return static_cast<uint64_t>(std::max<int64_t>(available_bytes - low_bytes(), 0));
+  }
 
   // Returns the room after this much more is written; negative amounts are freed.
   Room room(int64_t bytes = 0, int64_t inodes = 0) const {

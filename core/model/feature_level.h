@@ -23,6 +23,8 @@ namespace es {
 constexpr uint32_t kFeatureLevel = 13;
 // From this level on, the tables have the lineage of each copy of a volume.
 constexpr uint32_t kLineageLevel = 13;
+// From this level on, the tables say which anonymous volumes are data, and what backups leave out.
+constexpr uint32_t kAllDataLevel = 13;
 // The level of the first released commit, 0b7c5728. Fields and labels that this level knows are not
 // marked with any level.
 constexpr uint32_t kMinFeatureLevel = 11;

@@ -30,6 +30,12 @@ bool is_within(std::string_view path, std::string_view directory) {
          (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
+bool is_system_path(std::string_view path) {
+  constexpr std::array kTops{"/dev", "/proc", "/sys", "/run", "/var/run", "/var/log"};
+  return path.size() <= 1 ||
+         std::ranges::any_of(kTops, [&](const char* top) { return is_within(path, top); });
+}
+
 bool HostPath::holds_data() const {
   if (kind == HostPathKind::kFile) return !is_within(path, "/etc") && !is_within(path, "/usr");
   return kind < HostPathKind::kOther;

@@ -56,6 +56,9 @@ const HostPath* find_path(const HostPaths& paths, std::string_view path);
 // Returns true if `path` is `directory`, or is in it. Both are normalized.
 bool is_within(std::string_view path, std::string_view directory);
 
+// Returns true for a path that is a part of the system, and never in a backup.
+bool is_system_path(std::string_view path);
+
 // Returns true if the directory is missing from a tmpfs or from /tmp, and the start of a task with
 // this specification creates it again. `found` may be null.
 bool is_created_again(const TaskSpec& spec, const HostPath* found);

@@ -60,6 +60,19 @@ Status check_file_image(std::string_view, std::string_view value) {
   return parse_file_image(value) ? Status() : invalid("only `edgeswarm stack deploy` sets it");
 }
 
+Status check_true_or_false(std::string_view, std::string_view value) {
+  return value == "true" || value == "false" ? Status() : invalid("use true or false");
+}
+
+Status check_backup_choices(std::string_view, std::string_view value) {
+  for (const std::string_view one : split_nonempty(value, ',')) {
+    if (!trimmed(one).ends_with("=true") && !trimmed(one).ends_with("=false"))
+      return invalid(
+          "use PATH=false or VOLUME=false, or the same with true; separate them by commas");
+  }
+  return {};
+}
+
 constexpr KnownLabel kKnownLabels[] = {
     {kFileImageLabelPrefix, LabelPlace::kContainer, check_file_image},
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
@@ -93,6 +106,7 @@ constexpr KnownLabel kKnownLabels[] = {
 
     {kMirrorLabel, LabelPlace::kService, check_mirror_label},
     {kFailoverLabel, LabelPlace::kService, check_mirror_label},
+    {kBackupLabel, LabelPlace::kService, check_backup_choices, since(13)},
     // Of networks
     {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list},
 
@@ -113,6 +127,8 @@ constexpr KnownLabel kKnownLabels[] = {
     {kDisposableLabel, LabelPlace::kVolume},
     {kSingleFileLabel, LabelPlace::kVolume},
     {kProjectFilesLabel, LabelPlace::kVolume},
+    {kTargetLabel, LabelPlace::kVolume, nullptr, since(13)},
+    {kBackupLabel, LabelPlace::kVolume, check_true_or_false, since(13)},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
     {kFailoverLabel, LabelPlace::kVolume, check_mirror_label},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},

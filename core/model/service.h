@@ -185,6 +185,18 @@ constexpr auto enum_names(StoppedBy) {
   return std::array{EnumName{kNobody, ""}, EnumName{kUser, "user"}, EnumName{kRelease, "release"}};
 }
 
+// What the last deploy has asked for the data of a service with Compose's defaults.
+enum class DataRule : uint8_t {
+  kUnset = 0,   // No deploy has set it, so its anonymous volumes tie no task.
+  kShared = 1,  // Its replicas share their volumes.
+  kSpread = 2,  // Each node gets a copy of its own.
+};
+constexpr auto enum_names(DataRule) {
+  using enum DataRule;
+  return std::array{EnumName{kUnset, "unset"}, EnumName{kShared, "shared"},
+                    EnumName{kSpread, "spread"}};
+}
+
 struct Service {
   ServiceId id;
   Meta meta;
@@ -212,6 +224,8 @@ struct Service {
   // A task with this `spec_version` has failed on the node to which it moved. Nothing moves the
   // service to make room until it is updated, because that would fail again.
   std::optional<Version> failed_move_version = {};
+  // It is no part of the specification, so that an unchanged file restarts nothing.
+  DataRule data_rule = DataRule::kUnset;
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &Service::id), field(2, "Meta", &Service::meta),
@@ -227,7 +241,8 @@ struct Service {
       field(18, "Rollout", &Service::rollout), field(19, "StoppedBy", &Service::stopped_by),
       field(20, "Skipped", &Service::is_skipped),
       field(21, "SpecFailed", &Service::has_spec_failed),
-      field(22, "FailedMoveVersion", &Service::failed_move_version, since(12)));
+      field(22, "FailedMoveVersion", &Service::failed_move_version, since(12)),
+      field(23, "DataRule", &Service::data_rule, since(13)));
   bool operator==(const Service&) const = default;
 };
 

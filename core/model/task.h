@@ -244,6 +244,8 @@ struct Task {
   // A restore has found the task with another specification than the backup has. Its board runs and
   // restarts it from its own record. The `spec` in the tables is the service's, and no board gets it.
   bool is_held = false;
+  // Only in assignments: its service has one replica, so no other task may write to its shared storage.
+  bool is_only_replica = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -265,7 +267,8 @@ struct Task {
       field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths),
       field(29, "ChecksData", &Task::checks_data, since(12)),
       field(30, "Followed", &Task::is_followed, since(12)),
-      field(31, "Held", &Task::is_held, since(13)));
+      field(31, "Held", &Task::is_held, since(13)),
+      field(32, "OnlyReplica", &Task::is_only_replica, since(13)));
   bool operator==(const Task&) const = default;
 };
 

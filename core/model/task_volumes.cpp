@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/hash.h"
+#include "core/model/health.h"
 #include "core/model/host_path.h"
 #include "core/model/stack.h"
 
@@ -34,6 +36,44 @@ std::string anonymous_volume_prefix(const Task& task) {
   if (!keeps_anonymous_volumes(task)) return task.id.to_string() + "-";
   if (task.job_iteration) return label_value(task.spec->container.labels, kOneOffLabel);
   return task.service_id.to_string() + "-" + std::to_string(task.slot) + "-";
+}
+
+std::string kept_volume(const Task& task, const std::string& target) {
+  Hash64 hash;
+  hash.add(normalized_path(target));
+  return anonymous_volume_prefix(task) + std::to_string(hash.value() >> 24);
+}
+
+bool may_get_kept_volume(const Task& task, const std::string& name) {
+  if (!keeps_anonymous_volumes(task) || !owner_of_kept_volume(name) ||
+      !name.starts_with(anonymous_volume_prefix(task)))
+    return false;
+  return std::ranges::none_of(task.spec->container.mounts, [&](const Mount& mount) {
+    const bool is_anonymous =
+        mount.is_volume() && mount.source.empty() && !requested_volume(mount).is_tmpfs();
+    return !is_anonymous && kept_volume(task, mount.target) == name;
+  });
+}
+
+// Files for Swarm set Compose's own labels by hand, so one of ours must be there, too.
+bool has_compose_defaults(const TaskSpec& spec) {
+  const Labels& labels = spec.container.labels;
+  return labels.size() >= 3 && labels.contains(kUnhealthyLabel) && labels.contains(kStackLabel) &&
+         labels.contains("com.docker.compose.service");
+}
+
+std::vector<BindSource> node_local_data(const TaskSpec& spec) {
+  std::vector<BindSource> all =
+      has_shared_binds(spec) ? std::vector<BindSource>() : bind_sources(spec);
+  std::erase_if(all, [](const BindSource& one) {
+    return !HostPath{one.path, HostPathKind::kFile}.holds_data() || one.path.ends_with(".sock");
+  });
+  for (const Mount& mount : spec.container.mounts) {
+    if (names_volume(mount) && mount.source.find("{{") == std::string::npos &&
+        is_bindable(requested_volume(mount)))
+      all.push_back({mount.source, true});
+  }
+  return all;
 }
 
 std::vector<Volume> named_volumes_of(const TaskSpec& spec, const PlaceholderValues& values) {

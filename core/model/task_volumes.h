@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "core/model/host_path.h"
 #include "core/model/placeholders.h"
 #include "core/model/service.h"
 #include "core/model/task.h"
@@ -17,6 +18,18 @@ bool mounts_data(const TaskSpec& spec);
 bool keeps_anonymous_volumes(const Task& task);
 // Returns the text with which the names of the task's anonymous volumes begin.
 std::string anonymous_volume_prefix(const Task& task);
+// Returns the name of the anonymous volume that the slot keeps at this path. It stays the same if other
+// mounts come or go.
+std::string kept_volume(const Task& task, const std::string& target);
+// Returns true if the name is that of an anonymous volume which a container of the task would get. Only
+// the node knows the volumes of the image, so the specification can only rule a name out.
+bool may_get_kept_volume(const Task& task, const std::string& name);
+// Returns true if a Compose file without `defaults: swarm` has made the specification.
+bool has_compose_defaults(const TaskSpec& spec);
+
+// Returns the data that all tasks of this specification name, and of which each node has its own: host
+// paths, and volumes, which count as written. The files of the system hold no data.
+std::vector<BindSource> node_local_data(const TaskSpec& spec);
 
 // Returns the volumes that the mounts name, in their order, with the values of their placeholders.
 // Returns none if a placeholder has no value; such a task cannot start.

@@ -6,6 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/mount.h"
 #include "core/model/volume_mirror.h"
 
 namespace es {
@@ -51,6 +52,21 @@ Status check_volume_name(const std::string& name) {
     return {};
   return invalid("invalid volume name \"" + shortened(name) +
                  "\": use 2 to 255 characters of [a-zA-Z0-9][a-zA-Z0-9_.-]");
+}
+
+Status check_data_name(const std::string& name) {
+  if (!name.starts_with('/')) return check_volume_name(name);
+  const bool is_plain = name == normalized_path(name) && name.find('\0') == name.npos;
+  return is_plain ? Status() : invalid("the path " + shortened(name) + " is not normalized");
+}
+
+std::optional<KeptVolumeOwner> owner_of_kept_volume(std::string_view name) {
+  const auto [id, rest] = cut_at(name, '-');
+  const auto [slot, hash] = cut_at(rest, '-');
+  if (!whole_number<uint64_t>(slot) || !whole_number<uint64_t>(hash)) return std::nullopt;
+  const std::optional<ServiceId> service = ServiceId::parse(id);
+  if (!service) return std::nullopt;
+  return KeptVolumeOwner{*service, leading_number<uint64_t>(slot)};
 }
 
 Status check_volume_driver(const std::string& driver) {

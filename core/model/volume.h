@@ -24,6 +24,11 @@ constexpr const char* kDisposableLabel = "edgeswarm.volume.disposable";
 constexpr const char* kSingleFileLabel = "edgeswarm.volume.single-file";
 // Marks a directory of a project. It binds its tasks only after a container has written to it.
 constexpr const char* kProjectFilesLabel = "edgeswarm.volume.project-files";
+// The value is the path at which the containers of a stack have this anonymous volume.
+constexpr const char* kTargetLabel = "edgeswarm.volume.target";
+// On a volume, "false" leaves it out of backups, and "true" adds it whatever its size. On a service, the
+// value is a list of "WHAT=false" and "WHAT=true", where WHAT is the source or the target of a mount.
+constexpr const char* kBackupLabel = "edgeswarm.backup";
 
 // Limit for the volumes of one node, which reports the named ones in one message.
 constexpr size_t kMaxVolumesPerNode = 4'096;
@@ -64,7 +69,8 @@ inline bool holds_state(const Volume& volume) {
 inline bool is_bindable(const Volume& volume) { return holds_state(volume) && !volume.is_nfs(); }
 
 inline bool binds_when_written(const Volume& volume) {
-  return volume.labels.contains(kSingleFileLabel) || volume.labels.contains(kProjectFilesLabel);
+  return volume.labels.contains(kSingleFileLabel) || volume.labels.contains(kProjectFilesLabel) ||
+         (volume.labels.contains(kAnonymousLabel) && is_bindable(volume) && volume.options.empty());
 }
 
 // The anonymous volumes of a task are numbered from 0.
@@ -72,9 +78,19 @@ inline std::string anonymous_volume(TaskId task, size_t number) {
   return task.to_string() + "-" + std::to_string(number);
 }
 
+// The slot of a stack's service whose tasks pass an anonymous volume on to each other.
+struct KeptVolumeOwner {
+  ServiceId service;
+  uint64_t slot = 0;
+};
+// Returns nothing unless the name is "SERVICE-ID-SLOT-HASH"; see kept_volume() in task_volumes.h.
+std::optional<KeptVolumeOwner> owner_of_kept_volume(std::string_view name);
+
 // Validation of user input. Errors: kInvalid; kUnsupported for drivers, types and mount flags that
 // edgeswarm does not implement. Pre: placeholders have been replaced.
 Status check_volume_name(const std::string& name);
+// Also accepts the absolute path of a host directory, which is the name of its copy.
+Status check_data_name(const std::string& name);
 Status check_volume_driver(const std::string& driver);
 Status check_volume(const Volume& volume);
 

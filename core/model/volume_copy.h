@@ -14,6 +14,7 @@
 #include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/meta.h"
+#include "core/model/stack.h"
 #include "core/model/volume.h"
 #include "core/model/volume_failover.h"
 #include "core/model/volume_mirror.h"
@@ -22,7 +23,29 @@ namespace es {
 
 using VolumeCopyId = Id<struct VolumeCopyTag>;
 
-// What a node reports about one of its named volumes.
+// What the cluster must know of a volume's labels, options and files.
+struct VolumeTraits {
+  std::string stack = {};           // that has made it
+  std::string target = {};          // see kTargetLabel
+  std::optional<bool> backup = {};  // see kBackupLabel
+  bool is_nfs = false;
+  // A file that both the project and a container have changed, so that the project's has not arrived.
+  std::string conflict = {};
+
+  static constexpr auto kFields =
+      field_list(field(1, "Stack", &VolumeTraits::stack), field(2, "Target", &VolumeTraits::target),
+                 field(3, "Backup", &VolumeTraits::backup), field(4, "NFS", &VolumeTraits::is_nfs),
+                 field(5, "Conflict", &VolumeTraits::conflict));
+  bool operator==(const VolumeTraits&) const = default;
+};
+
+inline VolumeTraits traits_of(const Volume& volume) {
+  const std::string backup = label_value(volume.labels, kBackupLabel);
+  return {label_value(volume.labels, kStackLabel), label_value(volume.labels, kTargetLabel),
+          backup.empty() ? std::nullopt : std::optional(backup != "false"), volume.is_nfs()};
+}
+
+// What a node reports about one of its volumes, unless that is anonymous and ends with its task.
 struct VolumeSummary {
   std::string name;
   WallTime created_at = {};  // identifies the copy after its board has joined again
@@ -38,6 +61,7 @@ struct VolumeSummary {
   uint64_t stamp = 0;
   std::optional<SetAside> set_aside = {};
   CopyRecord record = {};  // Only the report after a restore has more of it than the lineage.
+  VolumeTraits traits = {};
 
   Lineage lineage() const { return with_stamp(record.lineage, stamp); }
 
@@ -49,7 +73,7 @@ struct VolumeSummary {
       field(6, "HasOptions", &VolumeSummary::has_options),
       field(7, "Absent", &VolumeSummary::is_absent), field(8, "Fault", &VolumeSummary::fault),
       field(9, "Stamp", &VolumeSummary::stamp), field(20, "SetAside", &VolumeSummary::set_aside),
-      field(21, "Record", &VolumeSummary::record));
+      field(21, "Record", &VolumeSummary::record), field(22, "Traits", &VolumeSummary::traits));
   bool operator==(const VolumeSummary&) const = default;
 };
 
@@ -62,7 +86,8 @@ inline VolumeSummary summary_of(const Volume& volume, VolumeMoveId handed_over =
           .mirror = volume.set_aside ? std::nullopt : mirror_settings_of(volume.labels),
           .has_options = !volume.options.empty(),
           .set_aside = volume.set_aside,
-          .record = volume.record};
+          .record = volume.record,
+          .traits = traits_of(volume)};
 }
 
 enum class CopyState : uint8_t {
@@ -177,12 +202,17 @@ struct VolumeCopy {
   VolumeCopyId ancestor = {};
   DiscardReason discard_reason = DiscardReason::kNone;
 
+  VolumeTraits traits = {};  // as its node has reported them
+
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
   std::optional<PendingDemotion> demotion = {};  // only if it is abandoned
 
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
-  std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
+  std::string title() const {
+    return (is_host_path() ? "directory " : "volume ") + name +
+           (traits.target.empty() ? "" : " (" + traits.target + ")");
+  }
   // Whether its node has reported it; it may be absent since.
   bool exists() const { return presence == CopyPresence::kPresent || is_absent(); }
   bool is_absent() const { return presence == CopyPresence::kAbsent; }
@@ -231,7 +261,8 @@ struct VolumeCopy {
       field(35, "PromotionNumber", &VolumeCopy::promotion_number),
       field(36, "Ancestor", &VolumeCopy::ancestor),
       field(37, "Lineage", &VolumeCopy::lineage, since(13)),
-      field(38, "BarredVersions", &VolumeCopy::barred_versions, since(13)));
+      field(38, "BarredVersions", &VolumeCopy::barred_versions, since(13)),
+      field(39, "Traits", &VolumeCopy::traits, since(13)));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -35,6 +35,10 @@ constexpr Duration kDefaultMirrorAge = minutes(1);
 constexpr size_t kMaxMirrorsPerCopy = 4;
 // Volumes that move together, or are mirrored together. They share one pass.
 constexpr size_t kMaxVolumesPerMove = 6;
+// One task must not use up the volumes of its node.
+constexpr size_t kMaxImageVolumes = 64;
+// Anonymous volumes do not count for kMaxVolumesPerMove, because the user has not chosen them.
+constexpr size_t kMaxVolumesPerPass = kMaxVolumesPerMove + kMaxImageVolumes;
 constexpr size_t kMaxPassErrorBytes = 256;
 constexpr size_t kMirrorDigestBytes = 64;
 // How long a board that shuts down waits for its last passes, after its tasks have stopped.

@@ -81,7 +81,10 @@ void LocalNode::route(Step& step, const EventBody& body) {
       Overloaded{
           agent_handlers(agent_, step),
           [&](const PeerRefused& event) { authorizer_.refuse(step, event.from); },
-          [&](const GossipDatagram& event) { gossip_.receive(step.now, event.from, event.bytes); },
+          [&](const GossipDatagram& event) {
+            fencing_.heard_other_node(step.now);
+            gossip_.receive(step.now, event.from, event.bytes);
+          },
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
@@ -222,6 +225,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
   const uint64_t incarnation = message.incarnation;
   Leader* const leading = manager_.leader();
   const bool is_followed = session_.link().follows(sender);
+  if (sender != membership().node) fencing_.heard_other_node(step.now);
   const auto record_contact = [&] { arbiter_.detector().record_contact(step.now, sender); };
   std::visit(
       Overloaded{

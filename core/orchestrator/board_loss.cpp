@@ -88,7 +88,9 @@ BoardLoss forecast_loss(const Draft& draft, const state::Liveness& liveness, con
         runs_elsewhere = true;
     }
     if (!local) continue;
-    if (local->status.container.has_kept_volumes)
+    const bool is_tied =
+        service->data_rule != DataRule::kUnset && state::has_anonymous_data(*service);
+    if (local->status.container.has_kept_volumes && !is_tied)
       loss.with_anonymous_volumes.push_back(service->spec.name);
     if (runs_elsewhere) continue;
     const std::string reason = why_stopped(draft, candidates, *local, node, loss.loses_quorum);

@@ -61,7 +61,8 @@ struct ControlLoop::Impl {
   void track(const state::Altered<Service>& service) {
     services.add(service.object().id);
     if (placement::may_change_kept_room(service)) has_freed_room = true;
-    if (mounts_named_volume(*service.object().spec.task)) volumes.mark_dirty();
+    const TaskSpec& spec = *service.object().spec.task;
+    if (mounts_named_volume(spec) || has_compose_defaults(spec)) volumes.mark_dirty();
   }
   void track(const state::Altered<VolumeCopy>& copy) {
     volumes.track(copy.object());
@@ -70,6 +71,8 @@ struct ControlLoop::Impl {
                         copy.before->replacement != copy.object().replacement ||
                         copy.before->state == CopyState::kExempt))
       nodes.add(copy.object().node_id);
+    if (const auto owner = owner_of_kept_volume(copy.object().name); owner && copy.created())
+      services.add(owner->service);
   }
   void track(const state::Altered<Task>& task) {
     services.add(task.object().service_id);
@@ -77,7 +80,8 @@ struct ControlLoop::Impl {
         !(task.after && state::holds_reservation(*task.after)))
       has_freed_room = true;
     // A move may wait for the task, and a copy is in use once the task runs.
-    if (mounts_data(*task.object().spec)) volumes.mark_dirty();
+    if (mounts_data(*task.object().spec) || has_compose_defaults(*task.object().spec))
+      volumes.mark_dirty();
     if (task.before && task.before->desired_state == TaskState::kRemove &&
         is_stateful(*task.before))
       names_of_removed.insert(task.before->service_name);

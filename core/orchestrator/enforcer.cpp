@@ -58,7 +58,8 @@ void evict(Round& round, RestartSupervisor& restarts, const Task& task) {
     round.set_desired(evicted, TaskState::kShutdown);
 }
 
-// A task stays where its own data is, and while the node of its group could not take it.
+// A task stays where its own data is, and while the node of its group could not take it. An implied
+// affinity only places new tasks.
 void enforce_affinity(Round& round, RestartSupervisor& restarts, const ServiceSpec& spec) {
   const Ref<Node> home = round.draft.node(state::affinity_node(round.draft, spec));
   if (!home || round.liveness.of(home->id) != NodeState::kReady ||
@@ -69,6 +70,7 @@ void enforce_affinity(Round& round, RestartSupervisor& restarts, const ServiceSp
       const bool may_finish = task->job_iteration && !is_guest(*task->spec);
       if (keeps_reservation(*task) && task->node_id != home->id && !may_finish &&
           state::has_affinity(round.draft, *task) &&
+          !state::has_implied_affinity(round.draft, *task) &&
           placement::volume_constraint_of(round.draft, *task).allows(home->id))
         evict(round, restarts, *task);
     }

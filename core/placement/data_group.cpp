@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/model/host_path.h"
 #include "core/model/limits.h"
+#include "core/model/task_volumes.h"
 #include "core/placement/filter.h"
 #include "core/state/affinity.h"
 #include "core/state/new_task.h"
@@ -27,22 +28,6 @@ bool may_be_grouped(const state::Draft& draft, const Service& service) {
          (state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1));
 }
 
-// A volume counts as a written path. The files of the system hold no data.
-std::vector<BindSource> data_of(const TaskSpec& spec) {
-  std::vector<BindSource> all =
-      has_shared_binds(spec) ? std::vector<BindSource>() : bind_sources(spec);
-  std::erase_if(all, [](const BindSource& one) {
-    return !HostPath{one.path, HostPathKind::kFile}.holds_data() || one.path.ends_with(".sock");
-  });
-  for (const Mount& mount : spec.container.mounts) {
-    if (mount.is_volume() && !mount.source.empty() &&
-        mount.source.find("{{") == std::string::npos &&
-        is_bindable({mount.source, mount.volume.labels, mount.volume.driver.options}))
-      all.push_back({mount.source, true});
-  }
-  return all;
-}
-
 bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>& second) {
   return std::ranges::any_of(first, [&](const BindSource& a) {
     return std::ranges::any_of(second, [&](const BindSource& b) {
@@ -54,7 +39,7 @@ bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>
 
 // An affinity ties services together as a volume does.
 std::vector<BindSource> ties_of(const state::Draft& draft, state::NamedSpec service) {
-  std::vector<BindSource> all = data_of(service.spec);
+  std::vector<BindSource> all = node_local_data(service.spec);
   for (std::string& key : state::affinity_keys(draft, service))
     all.push_back({std::move(key), true});
   return all;
@@ -159,7 +144,7 @@ std::string why_not_on(const state::Draft& draft, const Task& task, const Candid
 
 // Returns no node if the service has no data.
 NodeId node_with_data_of(const state::Draft& draft, const Service& service) {
-  for (const BindSource& one : data_of(*service.spec.task)) {
+  for (const BindSource& one : node_local_data(*service.spec.task)) {
     for (const Ref<VolumeCopy>& copy : draft.copies_named(one.path)) {
       if (copy->state == CopyState::kBound && copy->has_claim({service.spec.name, 1}))
         return copy->node_id;
@@ -254,7 +239,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
 }
 
 bool shares_data(const TaskSpec& first, const TaskSpec& second) {
-  return overlap(data_of(first), data_of(second));
+  return overlap(node_local_data(first), node_local_data(second));
 }
 
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task) {

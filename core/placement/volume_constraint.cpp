@@ -8,6 +8,7 @@
 #include "core/model/task_volumes.h"
 #include "core/state/affinity.h"
 #include "core/state/constraint.h"
+#include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::placement {
@@ -62,7 +63,8 @@ std::string backup_command(const Draft& draft, const VolumeCopy& copy, bool is_o
   const auto cluster = draft.cluster();
   const auto may_be_saved = [&](const VolumeCopy& one) {
     // A copy that has moved is newer than the backup that has its data.
-    return !one.has_options && (state::is_in_last_backup(*cluster, one) || !one.ancestor.empty());
+    return state::is_in_last_backup(draft, one) ||
+           (!one.ancestor.empty() && state::why_not_saved(draft, one).empty());
   };
   if (!cluster || !cluster->backup || !cluster->backup->last_success ||
       !cluster->backup->spec.has_volumes || !may_be_saved(copy))

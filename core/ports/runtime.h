@@ -13,6 +13,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/config_archive.h"
 #include "core/model/container_spec.h"
 #include "core/model/copy_record.h"
 #include "core/model/data_path.h"
@@ -54,6 +55,7 @@ struct VolumeContent {
   std::string image;      // the pinned reference of that image
   bool replaces = false;  // see ArchiveUse::kReplace
   uint64_t serial = 0;    // see ArchiveTarget
+  ConflictChoice on_conflict = ConflictChoice::kNone;
 };
 
 // Everything that is needed to create one container. Defaults are already filled in.

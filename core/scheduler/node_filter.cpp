@@ -33,7 +33,8 @@ void NodeFilter::note_kept_volumes(Task& assigned) const {
   const Ref<Task> last = last_with_kept_volumes(assigned);
   if (!last) return;
   assigned.status.container.has_kept_volumes = true;
-  if (last->node_id == assigned.node_id) return;
+  if (last->node_id == assigned.node_id || !state::anonymous_data_of(draft_, assigned).empty())
+    return;
   assigned.status.restarts.last_error =
       "it starts with empty anonymous volumes, because those of its slot are on " +
       state::hostname_of(draft_, last->node_id) + ", which " +

@@ -2,11 +2,39 @@
 
 #include <algorithm>
 
+#include "core/model/task_volumes.h"
 #include "core/state/new_task.h"
+#include "core/state/releases.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::state {
+
+namespace {
+
+// Before DataRule existed, only a release with several replicas and no affinity shows `spread: true`.
+bool is_spread(const Draft& draft, const Service& service) {
+  if (service.data_rule != DataRule::kUnset) return service.data_rule == DataRule::kSpread;
+  const auto releases = releases_of(draft, label_value(service.spec.labels, kStackLabel));
+  return !releases.empty() && std::ranges::any_of(releases.back()->services, [&](const auto& spec) {
+    return spec.name == service.spec.name && slot_count_of(spec.mode) > 1;
+  });
+}
+
+}  // namespace
+
+bool has_implied_affinity(const Draft& draft, NamedSpec member) {
+  const TaskSpec& spec = member.spec;
+  if (spec.container.mounts.empty() || !has_compose_defaults(spec) ||
+      spec.container.labels.contains(kAffinityLabel))
+    return false;
+  const Ref<Service> service = draft.service_by_name(member.name);
+  const uint64_t count =
+      service && service->spec.mode.replicated ? slot_count_of(service->spec.mode) : 0;
+  const uint64_t limit = spec.placement.max_replicas;
+  return count > 1 && (limit == 0 || limit >= count) && !is_spread(draft, *service) &&
+         std::ranges::any_of(node_local_data(spec), &BindSource::is_written);
+}
 
 bool shares_network(const Draft& draft, NamedSpec service) {
   return is_guest(service.spec) || !draft.guests_of(service.name).empty();
@@ -16,6 +44,7 @@ std::vector<std::string> affinity_keys(const Draft& draft, NamedSpec service) {
   std::vector<std::string> keys;
   const Labels& labels = service.spec.container.labels;
   if (labels.contains(kAffinityLabel)) keys.push_back("=" + labels.at(kAffinityLabel));
+  if (has_implied_affinity(draft, service)) keys.push_back("=" + service.name);
   if (shares_network(draft, service))
     keys.push_back("@" +
                    (is_guest(service.spec) ? std::string(network_owner_of(labels)) : service.name));
@@ -43,7 +72,11 @@ std::vector<Ref<Service>> affinity_group(const Draft& draft, NamedSpec member) {
 std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, NamedSpec member) {
   std::vector<Ref<VolumeCopy>> found;
   for (const Ref<Service>& service : affinity_group(draft, member)) {
-    for (const std::string& name : bindable_volumes(draft, new_task_of(*service, {}, {}), {}, {})) {
+    Task task = new_task_of(*service, {}, {});
+    std::vector<std::string> names = bindable_volumes(draft, task, {}, {});
+    task.slot = 1;
+    std::ranges::move(anonymous_data_of(draft, task), std::back_inserter(names));
+    for (const std::string& name : names) {
       const std::vector<Ref<VolumeCopy>> copies = draft.copies_named(name);
       for (const Ref<VolumeCopy>& copy : copies) {
         if ((copy->state == CopyState::kBound || copy->state == CopyState::kUnbound) &&

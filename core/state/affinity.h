@@ -20,6 +20,9 @@ struct NamedSpec {
 
 // Returns true for a guest, and for the owner of a guest's network.
 bool shares_network(const Draft& draft, NamedSpec service);
+// Returns true if `service scale` has added replicas to a service with Compose's defaults and data. They
+// run on one node as if a deploy had given them the label, which would restart the first.
+bool has_implied_affinity(const Draft& draft, NamedSpec member);
 // Services that have a key in common are in one group. No key is a path or the name of a volume.
 std::vector<std::string> affinity_keys(const Draft& draft, NamedSpec service);
 inline bool has_affinity(const Draft& draft, NamedSpec service) {

@@ -15,9 +15,10 @@ std::vector<VolumeClaim> users_of_copy(const Draft& draft, const VolumeCopy& cop
   std::vector<VolumeClaim> users = copy.claims;
   for (const Ref<Task>& task : tasks_using(draft, copy))
     users.push_back({task->service_name, task->slot});
+  const auto owner = owner_of_kept_volume(copy.name);
   for (const Ref<Service>& service : draft.services()) {
     bool reads = false;
-    bool writes = false;
+    bool writes = owner && owner->service == service->id;
     for (const Mount& mount : service->spec.task->container.mounts) {
       if (mount.is_volume() && mount.source == copy.name) (mount.read_only ? reads : writes) = true;
     }

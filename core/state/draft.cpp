@@ -157,6 +157,12 @@ std::vector<Ref<VolumeCopy>> Draft::copies_named(const std::string& volume) cons
       [&](const VolumeCopy& copy) { return copy.name == volume; }, by_id<VolumeCopy>);
 }
 
+std::vector<Ref<VolumeCopy>> Draft::copies_with_prefix(const std::string& prefix) const {
+  return overlay(
+      base_.copies_with_prefix(prefix), pending<VolumeCopy>(),
+      [&](const VolumeCopy& copy) { return copy.name.starts_with(prefix); }, by_id<VolumeCopy>);
+}
+
 std::vector<Ref<VolumeCopy>> Draft::copies_on(NodeId id) const {
   return overlay(
       base_.copies_on(id), pending<VolumeCopy>(),

@@ -48,8 +48,9 @@ class Draft {
   std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;                 // by slot, then id
   std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
   std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
-  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
-  std::vector<Ref<Service>> guests_of(const std::string& owner) const;         // see Tables
+  std::vector<Ref<VolumeCopy>> copies_with_prefix(const std::string& prefix) const;  // by id
+  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                           // by id
+  std::vector<Ref<Service>> guests_of(const std::string& owner) const;               // see Tables
 
   template <class T>
   size_t count() const {

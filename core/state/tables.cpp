@@ -75,6 +75,15 @@ std::vector<Ref<VolumeCopy>> Tables::copies_named(const std::string& volume) con
   return rows_with(rows<VolumeCopy>(), copies_by_name_, volume);
 }
 
+std::vector<Ref<VolumeCopy>> Tables::copies_with_prefix(const std::string& prefix) const {
+  std::vector<Ref<VolumeCopy>> found;
+  for (auto it = copies_by_name_.lower_bound({prefix, {}});
+       it != copies_by_name_.end() && it->first.starts_with(prefix); ++it)
+    found.push_back(rows<VolumeCopy>().at(it->second));
+  std::ranges::sort(found, {}, &VolumeCopy::id);
+  return found;
+}
+
 std::vector<Ref<VolumeCopy>> Tables::copies_on(NodeId id) const {
   return rows_with(rows<VolumeCopy>(), copies_by_node_, id);
 }

@@ -53,9 +53,10 @@ class Tables {
   Ref<Network> network_by_name(std::string_view name) const;    // ignores case
   std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;  // by slot, then id
   bool has_tasks(ServiceId id) const;
-  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
-  std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
-  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
+  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                             // by id
+  std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;        // by id
+  std::vector<Ref<VolumeCopy>> copies_with_prefix(const std::string& prefix) const;  // by id
+  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                           // by id
   // Those with a mirror on the node, also a discarded one; by id.
   std::vector<Ref<VolumeCopy>> copies_mirrored_on(NodeId id) const;
   const WaitingTasks& waiting_tasks() const { return waiting_tasks_; }

@@ -39,15 +39,43 @@ bool is_written_file(const Draft& draft, const Volume& volume) {
 
 }  // namespace
 
+bool has_anonymous_data(const Service& service) {
+  const auto& replicated = service.spec.mode.replicated;
+  return replicated && replicated->replicas.value_or(1) <= 1 &&
+         has_compose_defaults(*service.spec.task);
+}
+
+// A volume that is bound stays so, also when its service gets more replicas.
+std::vector<std::string> anonymous_data_of(const Draft& draft, const Task& task) {
+  std::vector<std::string> names;
+  if (!has_compose_defaults(*task.spec) || !keeps_anonymous_volumes(task)) return names;
+  const Ref<Service> service = draft.service(task.service_id);
+  const bool ties =
+      service && service->data_rule != DataRule::kUnset && has_anonymous_data(*service);
+  for (const Ref<VolumeCopy>& copy : draft.copies_with_prefix(anonymous_volume_prefix(task))) {
+    const bool is_data = copy->state == CopyState::kBound || copy->state == CopyState::kAbandoned ||
+                         (ties && copy->state == CopyState::kUnbound);
+    if (is_data && may_get_kept_volume(task, copy->name) &&
+        std::ranges::count(names, copy->name) == 0)
+      names.push_back(copy->name);
+  }
+  return names;
+}
+
 std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
                                const NodeDescription& description) {
-  if (!mounts_named_volume(*task.spec)) return {};
-  return named_volumes_of(*task.spec, values_on(draft, task, node, description));
+  std::vector<Volume> volumes;
+  if (mounts_named_volume(*task.spec))
+    volumes = named_volumes_of(*task.spec, values_on(draft, task, node, description));
+  for (std::string& name : anonymous_data_of(draft, task))
+    volumes.push_back({std::move(name), {}, {}});
+  return volumes;
 }
 
 bool may_be_bound(const Service& service) {
   const ServiceMode& mode = service.spec.mode;
-  return !mode.global && !mode.global_job && mounts_data(*service.spec.task);
+  return !mode.global && !mode.global_job &&
+         (mounts_data(*service.spec.task) || has_compose_defaults(*service.spec.task));
 }
 
 std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
@@ -101,7 +129,7 @@ std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
   for (const Ref<VolumeCopy>& copy : affinity_copies(draft, task)) {
     if (copy->move && copy->node_id == task.node_id) return copy->move->phase;
   }
-  if (!mounts_named_volume(*task.spec)) return std::nullopt;
+  if (!mounts_named_volume(*task.spec) && !has_compose_defaults(*task.spec)) return std::nullopt;
   const Ref<Node> node = draft.node(task.node_id);
   if (!node) return std::nullopt;
   std::optional<MovePhase> phase;
@@ -132,15 +160,6 @@ Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy) {
     if (kept && !kept->is_discarded() && kept->set_aside && kept->set_aside->damage) return kept;
   }
   return nullptr;
-}
-
-bool is_in_last_backup(const Cluster& cluster, const VolumeCopy& copy) {
-  if (!cluster.backup || !cluster.backup->last_success) return false;
-  const BackupSpec& spec = cluster.backup->spec;
-  const BackupRun& run = *cluster.backup->last_success;
-  return spec.has_volumes && !copy.is_host_path() && !copy.is_old_copy() &&
-         (!copy.has_options || spec.has_bind_volumes) &&
-         copy.meta.created_at + run.duration <= run.ended_at;
 }
 
 std::string damage_text(const Draft& draft, const VolumeDamage& damage) {

@@ -12,14 +12,24 @@
 
 namespace es::state {
 
-// Returns true if the service has tasks that can be bound: it is not global, and mounts_data().
+// Returns true if the service has tasks that can be bound: it is not global, and mounts_data() or may
+// have anonymous volumes that are data.
 bool may_be_bound(const Service& service);
 
-// The volumes that the task would name on this node, as its mounts describe them.
+// Returns true if the service's anonymous volumes are data once a container has written to them. Jobs,
+// global services and several replicas are meant to start anywhere.
+bool has_anonymous_data(const Service& service);
+
+// The names of the anonymous volumes that tie the task to a node.
+std::vector<std::string> anonymous_data_of(const Draft& draft, const Task& task);
+
+// The volumes that the task would name on this node, as its mounts describe them, and then those of
+// anonymous_data_of().
 std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
                                const NodeDescription& description);
 
-// The names of the bindable volumes that the task would mount on this node, in the order of its
+// Says which mounts of a task hold data; placement, moves, mirrors and backups all follow from this.
+// Returns the names of the bindable volumes that the task would mount on this node, in the order of its
 // mounts. Then come the host paths that it writes, or that are bound for a task that does.
 std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
                                           const NodeDescription& description);
@@ -45,10 +55,6 @@ const VolumeMirror* newest_mirror(const VolumeCopy& copy);
 Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy);
 // Returns "the disk of pi-2 has lost the file base/1", or the like.
 std::string damage_text(const Draft& draft, const VolumeDamage& damage);
-
-// Returns true if the last scheduled backup that has succeeded has the copy. A volume that has moved
-// since is a new copy, and counts only after the next backup.
-bool is_in_last_backup(const Cluster& cluster, const VolumeCopy& copy);
 
 // The node's host name, or its ID if it was removed.
 std::string hostname_of(const Draft& draft, NodeId node);

@@ -26,7 +26,9 @@ struct TaskGroup {
 
 inline TaskGroup group_of(const Task& task) {
   return {task.service_id, task.spec_version, task.node_id,
-          mounts_data(*task.spec) || names_devices(*task.spec) ? task.slot : 0};
+          mounts_data(*task.spec) || has_compose_defaults(*task.spec) || names_devices(*task.spec)
+              ? task.slot
+              : 0};
 }
 
 inline bool needs_node(const Task& task) {

@@ -70,7 +70,7 @@ bool has_quorum_without_owner(const state::Round& round, const VolumeCopy& copy)
 // Returns why the other volumes of the group could not fail over to the node; empty: they could.
 std::string obstacle_in_group(const state::Round& round, const VolumeCopies& group,
                               const VolumeMirror* mirror) {
-  if (group.size() > kMaxVolumesPerMove)
+  if (!fits_one_pass(group))
     return "its tasks have more than " + std::to_string(kMaxVolumesPerMove) + " volumes";
   for (size_t i = 1; i < group.size(); ++i) {
     const VolumeCopy& other = *group[i];

@@ -76,7 +76,7 @@ void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
     }
     if (one.is_mirrored()) mirrored.insert(one.name);
   }
-  const bool is_group = mirrored.size() > 1 && group.size() <= kMaxVolumesPerMove;
+  const bool is_group = mirrored.size() > 1 && fits_one_pass(group);
   for (VolumeCopy& one : members) {
     one.group = is_group && one.is_mirrored() ? *mirrored.begin() : "";
     if (one != *draft.find<VolumeCopy>(one.id)) draft.put(std::move(one));
@@ -90,16 +90,17 @@ std::vector<std::string> mirror_warnings(const ServiceSpec& spec) {
         "only the volumes of a replicated service get a mirror from its labels; use `edgeswarm "
         "volume update`"};
   std::vector<std::string> warnings;
+  const bool keeps_anonymous = has_compose_defaults(*spec.task) && slot_count_of(spec.mode) <= 1;
   for (const Mount& mount : spec.task->container.mounts) {
     if (mount.read_only || mount.source.ends_with(".sock")) continue;
     if (mount.type == MountType::kBind && !has_shared_binds(*spec.task))
       warnings.push_back("host directory " + mount.source +
                          " is not mirrored, and prevents a failover; use a named volume");
-    else if (mount.is_volume() && mount.source.empty())
+    else if (mount.is_volume() && mount.source.empty() && !keeps_anonymous)
       warnings.push_back("the anonymous volume at " + mount.target +
                          " is not mirrored; give it a name");
   }
-  if (warnings.empty() && !mounts_named_volume(*spec.task))
+  if (warnings.empty() && !keeps_anonymous && !mounts_named_volume(*spec.task))
     warnings.emplace_back("it has no named volume, so nothing is mirrored");
   return warnings;
 }

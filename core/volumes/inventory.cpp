@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "core/model/feature_level.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 #include "core/volumes/binding.h"
@@ -78,6 +79,8 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   if (copy.state != CopyState::kAbandoned) copy.set_aside = volume.set_aside;
   copy.created_at = volume.created_at;
   record_lineage(draft, volume, copy);
+  if (draft.cluster() && draft.cluster()->feature_level >= kAllDataLevel)
+    copy.traits = volume.traits;
   mark_bindable(copy, volume.is_bindable);
   if (!known || copy != *known) draft.put(copy);
   if (!known) record_old_copy(draft, copy.id);

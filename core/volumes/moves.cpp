@@ -50,7 +50,7 @@ Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liv
 VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& copy) {
   VolumeCopies group{copy};
   const VolumeCopies others = draft.copies_on(copy->node_id);
-  for (size_t i = 0; i < group.size() && group.size() <= 10 * kMaxVolumesPerMove; ++i) {
+  for (size_t i = 0; i < group.size() && group.size() <= kMaxVolumesPerPass; ++i) {
     const std::vector<VolumeClaim> claims = live_claims(draft, {group[i]});
     for (const Ref<VolumeCopy>& other : others) {
       if (other->state == CopyState::kBound &&
@@ -62,6 +62,12 @@ VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& 
     }
   }
   return group;
+}
+
+bool fits_one_pass(const VolumeCopies& group) {
+  const auto named = std::ranges::count_if(
+      group, [](const Ref<VolumeCopy>& one) { return !owner_of_kept_volume(one->name); });
+  return static_cast<size_t>(named) <= kMaxVolumesPerMove && group.size() <= kMaxVolumesPerPass;
 }
 
 std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liveness,
@@ -119,7 +125,7 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
     if (!copy->exists()) return refuse("is still being created; try again in a moment");
     if (copy->move)
       return refuse("is already moving to " + state::hostname_of(draft, copy->move->to));
-    if (copies.size() > kMaxVolumesPerMove)
+    if (!fits_one_pass(copies))
       return refuse("is mounted together with too many others; at most " +
                     std::to_string(kMaxVolumesPerMove) + " volumes can move at once");
     for (const Ref<Task>& task : state::tasks_using(draft, *copy)) {

@@ -16,6 +16,9 @@ namespace es::volumes {
 // Returns `copy`, and after it the copies of its node that some task needs together with it.
 VolumeCopies mounted_together(const state::Draft& draft, const state::Ref<VolumeCopy>& copy);
 
+// Returns true if the group is small enough to move, or to be mirrored, as of one instant.
+bool fits_one_pass(const VolumeCopies& group);
+
 // Returns why the node cannot keep a mirror of the copy, as in "is down"; empty: it can.
 std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liveness,
                            const VolumeCopy& copy, const Node& node);

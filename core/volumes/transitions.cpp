@@ -83,6 +83,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
       std::ranges::any_of(draft.copies_named(copy.name),
                           [&](const auto& other) { return is_split_brain(copy, *other); });
   promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
+  promoted.traits = copy.traits;
   promoted.mirror = copy.mirror;
   promoted.service_mirror = copy.service_mirror;
   promoted.sound_copies = copy.sound_copies;  // a later mirror has the damage, too

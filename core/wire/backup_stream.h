@@ -17,11 +17,13 @@ struct BackupDestination {
   WallTime started_at = {};  // likewise
   // The stream only reads. The node sends a StoredBackups, and responds to each StoredBackupRead.
   bool is_reading = false;
+  bool is_manual = false;  // as in BackupFile
 
   static constexpr auto kFields = field_list(field(1, "Spec", &BackupDestination::spec),
                                              field(2, "Cluster", &BackupDestination::cluster),
                                              field(3, "StartedAt", &BackupDestination::started_at),
-                                             field(4, "Reading", &BackupDestination::is_reading));
+                                             field(4, "Reading", &BackupDestination::is_reading),
+                                             field(5, "Manual", &BackupDestination::is_manual));
 };
 
 struct StoredBackup {
@@ -60,10 +62,12 @@ struct BackupOffer {
   std::string base = {};  // the name of the full file on which the new one can build; empty: none
   uint64_t base_bytes = 0;
   std::string warning = {};  // about a base that is missing or damaged, or a lack of room
+  std::optional<uint64_t> room_bytes = {};  // for the new file
 
   static constexpr auto kFields = field_list(
       field(1, "Checking", &BackupOffer::is_checking), field(2, "Base", &BackupOffer::base),
-      field(3, "BaseSize", &BackupOffer::base_bytes), field(4, "Warning", &BackupOffer::warning));
+      field(3, "BaseSize", &BackupOffer::base_bytes), field(4, "Warning", &BackupOffer::warning),
+      field(5, "Room", &BackupOffer::room_bytes));
 };
 
 // Adds bytes to the new file. It has no response.
@@ -103,12 +107,14 @@ constexpr int kBackupOrderFd = 3;
 struct BackupOrder {
   BackupSpec spec = {};
   std::string passphrase = {};
-  std::string api_socket = {};  // its path
-  std::string data_dir = {};    // for the lists of the files of large volumes
+  std::string api_socket = {};           // its path
+  std::string data_dir = {};             // for the lists of the files of large volumes
+  bool takes_large_directories = false;  // as in BackupSchedule
 
   static constexpr auto kFields = field_list(
       field(1, "Spec", &BackupOrder::spec), field(2, "Passphrase", &BackupOrder::passphrase),
-      field(3, "Socket", &BackupOrder::api_socket), field(4, "DataDir", &BackupOrder::data_dir));
+      field(3, "Socket", &BackupOrder::api_socket), field(4, "DataDir", &BackupOrder::data_dir),
+      field(5, "LargeDirectories", &BackupOrder::takes_large_directories));
 };
 
 }  // namespace es::wire

@@ -209,6 +209,7 @@ struct VolumeAssignments {
   Labels replacements = {};               // VolumeCopy::replacement, by the name of the volume
   Labels discarded = {};                  // the volumes to delete, each with its reason for the log
   std::vector<KnownRecord> records = {};  // of the volumes that lack one, or have mirror settings
+  Labels named = {};  // for each volume of this node that a service names, that service
 
   static constexpr auto kFields =
       field_list(field(1, "Volumes", &VolumeAssignments::volumes),
@@ -219,7 +220,8 @@ struct VolumeAssignments {
                  field(6, "Leases", &VolumeAssignments::leases),
                  field(7, "Replacements", &VolumeAssignments::replacements),
                  field(20, "Discarded", &VolumeAssignments::discarded),
-                 field(21, "Records", &VolumeAssignments::records));
+                 field(21, "Records", &VolumeAssignments::records),
+                 field(22, "Named", &VolumeAssignments::named));
   bool operator==(const VolumeAssignments&) const = default;
 };
 

@@ -14,6 +14,7 @@ from hypothesis.configuration import set_hypothesis_home_dir
 from lib.lab import ROOT, Lab, missing_requirement
 
 from .comparison import Comparison, InvalidProject
+from .lives import explore_lives
 from .search import draw, shrink
 
 
@@ -27,6 +28,7 @@ def parse_options():
     parser.add_argument("--only", type=re.compile, default="")
     parser.add_argument("--known", type=pathlib.Path, nargs="+", default=[])
     parser.add_argument("--replay", type=pathlib.Path, nargs="+")
+    parser.add_argument("--lives", action="store_true")
     parser.add_argument("--control", action="store_true")
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path(ROOT, "build/differential"))
     options = parser.parse_args()
@@ -95,6 +97,10 @@ def main():
     known = {kind for path in options.known for kind in json.loads(path.read_text())["differences"]}
     with Lab() as lab:
         set_hypothesis_home_dir(f"{lab.directory}/hypothesis")
+        if options.lives:
+            end = time.monotonic() + options.minutes * 60
+            seeds = range(options.seed, options.seed + options.count)
+            return not explore_lives(Comparison(lab, options.control), seeds, lambda: time.monotonic() > end)
         run = replay if options.replay else explore
         return run(Comparison(lab, options.control), options, lambda one: one.kind not in known and options.only.search(one.kind))
 

@@ -89,8 +89,8 @@ class Comparison:
     """`is_control`: a second Docker Compose takes the place of the boards, and no difference is accepted."""
 
     def __init__(self, lab, is_control):
-        self._lab, self._is_control, self._played = lab, is_control, 0
-        self._registry = Registry(lab, is_private=False)
+        self.lab, self._is_control, self._played = lab, is_control, 0
+        self.registry = Registry(lab, is_private=False)
         self._busybox = busybox_layer(lab)
         self._datagrams = pathlib.Path(lab.directory, "datagrams")
         subprocess.run(["gcc", "-static", "-s", "-o", self._datagrams, pathlib.Path(__file__).with_name("datagrams.c")], check=True)
@@ -103,14 +103,14 @@ class Comparison:
         self._sides = (self._compose("d1"), ours)
 
     def _compose(self, name):
-        return Compose(Engine(self._lab, name, ("--insecure-registry", self._registry.address)).power_on())
+        return Compose(Engine(self.lab, name, ("--insecure-registry", self.registry.address)).power_on())
 
     def _edgeswarm(self):
-        boards = [PrivateBoard(self._lab, name, self._registry.daemon_flags).power_on() for name in ("m1", "w1")]
-        self._lab.form(("m1",), ("w1",), with_image=False)
+        boards = [PrivateBoard(self.lab, name, self.registry.daemon_flags).power_on() for name in ("m1", "w1")]
+        self.lab.form(("m1",), ("w1",), with_image=False)
         return Edgeswarm(*boards)
 
-    def _on_both(self, work):
+    def on_both(self, work):
         return [future.result() for future in [side.thread.submit(work, side) for side in self._sides]]
 
     def _push(self, project, version):
@@ -121,7 +121,7 @@ class Comparison:
                         member("www/cgi-bin/peer", data=PEER_SCRIPT, mode=0o755),
                         *(member(name, data=b"version %d" % version) for name in ("version", "mnt/seeded/file"))])
         archive = archive_of_layers([self._busybox, gzip_layer(layer)], settings={"Env": ["PATH=/bin", "FROM_IMAGE=1"]})
-        return self._registry.push(self._lab.write("image.tar", archive), f"program:{project}")
+        return self.registry.push(self.lab.write("image.tar", archive), f"program:{project}")
 
     def play(self, day, is_wanted, stop_early):
         """Returns the differences that are wanted and not accepted. Raises InvalidProject.
@@ -132,20 +132,20 @@ class Comparison:
         project, found = f"p{self._played}x", []  # Both sides remember images and volumes by name.
         unaccepted = set()
         image = self._push(project, 0)
-        self._on_both(lambda side: side.begin(project, image))
+        self.on_both(lambda side: side.begin(project, image))
         with contextlib.ExitStack() as cleanup:
-            cleanup.callback(self._on_both, lambda side: side.end())
+            cleanup.callback(self.on_both, lambda side: side.end())
             for number, step in enumerate(day):
                 if step["event"] in ("move tag", "pull"):
                     self._push(project, number)
-                self._on_both(lambda side: side.take(step))
+                self.on_both(lambda side: side.take(step))
                 if self._sides[0].error:
                     raise InvalidProject(self._sides[0].error)
                 new, has_diverged = self._compare(day[:number + 1], is_wanted, unaccepted)
                 found += new
                 if has_diverged or (found and stop_early):
                     break
-                self._on_both(lambda side: side.mark(number))
+                self.on_both(lambda side: side.mark(number))
         return found
 
     def _compare(self, day, is_wanted, unaccepted):
@@ -153,7 +153,7 @@ class Comparison:
         deadline = None
         while True:
             is_last = deadline is not None and time.monotonic() > deadline
-            theirs, ours = self._on_both(lambda side: observe_patiently(side, day[-1]))
+            theirs, ours = self.on_both(lambda side: observe_patiently(side, day[-1]))
             differences = [Difference(day, *key, theirs.get(key, ""), ours.get(key, ""), self._sides[1].error)
                            for key in differing_keys(theirs, ours)]
             rows = [None if self._is_control else row_for(one) for one in differences]

@@ -25,6 +25,8 @@ Status restore_one_volume(Cluster& cluster, const Board& manager, const state::T
   // No task needs the data, or no node can take it.
   if (!target.ok() || target->node.empty()) return {};
   if (target->step == volumes::RestoreStep::kPromote) {
+    cluster.run_until(kRestoreReportTimeout,
+                      [&] { return manager.node()->liveness(target->node) == NodeState::kReady; });
     ES_CHECK(cluster.command(orchestrator::PromoteVolume{volume.name, from.to_string()}));
     return {};
   }

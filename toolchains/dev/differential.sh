@@ -11,6 +11,7 @@
 #   --only REGEX        look only for the differences that match
 #   --known FILE...     pass over the differences of these saved projects
 #   --replay FILE...    play saved projects, and draw none
+#   --lives             draw longer lives, and compare only the markers that programs write into their mounts
 #   --control           compare Compose with Compose, which must show no difference
 #   --out DIR           where to save projects that differ (default build/differential)
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"

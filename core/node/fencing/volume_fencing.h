@@ -2,6 +2,7 @@
 // VolumeFencing: connects the parts of a node that keep a volume from having two writers, and its mirror from
 // getting worse data than it has.
 
+#include "core/node/fencing/isolation_fence.h"
 #include "core/node/fencing/lease_granter.h"
 #include "core/node/fencing/lease_holder.h"
 #include "core/node/fencing/mirror_hold.h"
@@ -18,7 +19,8 @@ class VolumeFencing {
         ownership_(membership, writes, gossip, agent, manager),
         holder_(writes, agent, ownership_),
         granter_(writes, agent),
-        hold_(writes, agent) {}
+        hold_(writes, agent),
+        isolation_(membership, agent) {}
 
   // Call this once, after the agent was restored.
   void start(Instant now, const ports::Loaded& loaded) {
@@ -26,7 +28,9 @@ class VolumeFencing {
     holder_.start(now, loaded);
     granter_.start(now, loaded);
     hold_.start(now, loaded, ownership_.known_mirrors());
+    isolation_.start(now);
   }
+  void heard_other_node(Instant now) { isolation_.heard(now); }
   void receive(Step& step, NodeId from, const wire::OwnershipQuery& query) {
     ownership_.receive(step, from, query);
     granter_.receive(step, from, query, is_daemon_stopping_);
@@ -42,6 +46,7 @@ class VolumeFencing {
     std::vector<LeaseReport> reports;
     ownership_.advance(step);
     hold_.advance(step);
+    isolation_.advance(step.now);
     faults_due_ = agent_.volumes().apply_faults(step.now, agent_.disk_fault());
     holder_.advance(step, is_daemon_stopping_, reports);
     granter_.advance(step, is_daemon_stopping_, reports);
@@ -49,7 +54,7 @@ class VolumeFencing {
   }
   Instant next_deadline() const {
     return std::min({ownership_.next_deadline(), holder_.next_deadline(), granter_.next_deadline(),
-                     hold_.next_deadline(), faults_due_});
+                     hold_.next_deadline(), isolation_.next_deadline(), faults_due_});
   }
 
   bool needs_lease(const std::string& volume) const { return holder_.has_promised(volume); }
@@ -62,6 +67,7 @@ class VolumeFencing {
   LeaseHolder holder_;
   LeaseGranter granter_;
   MirrorHold hold_;
+  IsolationFence isolation_;
   Instant faults_due_ = kNever;
   bool is_daemon_stopping_ = false;
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/model/feature_level.h"
 #include "core/orchestrator/commands/command.h"
 
 namespace es::orchestrator {
@@ -57,7 +58,10 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
     return not_found("node " + command.spec->node.to_string() + " not found");
   ES_CHECK(check_not_restoring(draft));
   put_backup_schedule(
-      BackupSchedule{.spec = *command.spec, .passphrase = command.passphrase, .is_requested = true},
+      BackupSchedule{.spec = *command.spec,
+                     .passphrase = command.passphrase,
+                     .is_requested = true,
+                     .takes_large_directories = draft.cluster()->feature_level >= kAllDataLevel},
       draft, context);
   return {};
 }

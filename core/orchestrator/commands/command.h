@@ -272,10 +272,13 @@ struct SubmitRelease {
   std::vector<StackRelease> releases;
   bool prunes = false;    // remove the services that a release does not name
   Labels locations = {};  // the prefix for messages about a service, by its name
+  std::vector<std::string> spared =
+      {};  // the services of profiles that are not active; none is pruned
 
   static constexpr auto kFields = field_list(field(1, "Releases", &SubmitRelease::releases),
                                              field(2, "Prunes", &SubmitRelease::prunes),
-                                             field(3, "Locations", &SubmitRelease::locations));
+                                             field(3, "Locations", &SubmitRelease::locations),
+                                             field(4, "Spared", &SubmitRelease::spared, since(13)));
   bool operator==(const SubmitRelease&) const = default;
 };
 

@@ -192,6 +192,12 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
   forget_unbound_copies(draft, command.id);
   draft.remove(command.id);
   CommandResult result{command.id.to_string(), stranded_volumes(draft, command.id)};
+  if (const auto cluster = draft.cluster();
+      cluster && cluster->backup && cluster->backup->spec.node == node->id)
+    result.warnings.push_back(
+        node->description.hostname +
+        " has the disk of the backups, so no more are made; choose another with "
+        "`edgeswarm backup schedule`");
   if (node->description.has_cluster_secrets)
     result.warnings.push_back(
         node->description.hostname +

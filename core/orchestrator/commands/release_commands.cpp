@@ -320,7 +320,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     if (origin.bundle) ES_CHECK(check_bundle_release(draft, origin, requested.stack));
     ES_CHECK(check_same_place(draft, requested));
     ES_TRY(StackRelease release,
-           plan_release(draft, earlier, requested, command.prunes, context.wall));
+           plan_release(draft, earlier, requested, command.prunes, context.wall, command.spared));
     ES_CHECK(check_no_second_writer(draft, context, release));
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
@@ -342,6 +342,9 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     accepted[requested.stack] = std::move(release);
   }
   ES_CHECK(check_followers(scratch, accepted));
+  for (const StackRelease& requested : command.releases) {
+    for (size_t i = 0; i < requested.services.size(); ++i) set_data_rule(draft, requested, i);
+  }
   for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
   if (origin.bundle) accept_bundle(draft, origin, stacks, !accepted.empty());

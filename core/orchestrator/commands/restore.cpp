@@ -30,6 +30,26 @@ Result<state::Ref<VolumeCopy>> given_up_copy(const RestoreVolume& command,
   return copy;
 }
 
+// No inventory lists host directories, so the row of the lost one passes to the node that has the files.
+Result<CommandResult> restore_directory(const RestoreVolume& command, state::Draft& draft,
+                                        const CommandContext& context) {
+  ES_TRY(const state::Ref<VolumeCopy> lost,
+         command.is_requested ? given_up_copy(command, draft, context.liveness)
+                              : volumes::lost_copy(draft, command.name, command.from));
+  const state::Ref<Node> node = draft.node(command.to);
+  if (!node || (command.to != command.from && state::copy_on(draft, command.name, command.to)))
+    return conflict("that node is gone, or has such a directory of its own");
+  volumes::fence_users(draft, *lost);
+  VolumeCopy copy = *lost;
+  copy.node_id = node->id;
+  copy.hostname = node->description.hostname;
+  copy.presence = CopyPresence::kPresent;
+  copy.is_provisional = !command.is_requested;
+  if (volumes::knows_lineage(draft)) copy.lineage = snapshot_of(lineage_of(*lost), 0);
+  draft.put(copy);
+  return CommandResult{copy.id.to_string(), {}};
+}
+
 }  // namespace
 
 // Anybody with the worker token can choose a name, so a name never brings the role of a manager.
@@ -59,6 +79,7 @@ Result<CommandResult> replace_lost_node(const ReplaceLostNode& command, state::D
 
 Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft& draft,
                                      const CommandContext& context) {
+  if (command.name.starts_with('/')) return restore_directory(command, draft, context);
   const state::Ref<VolumeCopy> imported = state::copy_on(draft, command.name, command.to);
   // An inventory from before the import would delete a record that is bound too early.
   if (!imported || !imported->exists())

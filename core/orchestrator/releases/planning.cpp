@@ -47,7 +47,8 @@ void inherit_offered_builds(const Releases& earlier, StackRelease& release) {
 
 // A service that the files do not name belongs to the release, too, unless it is pruned. One that
 // only a replaced release has added is always pruned, and so is one that it has stopped for that.
-void add_orphans(const Draft& draft, const Releases& earlier, bool prunes, StackRelease& release) {
+void add_orphans(const Draft& draft, const Releases& earlier, bool prunes,
+                 const std::vector<std::string>& spared, StackRelease& release) {
   for (const Ref<Service>& service : services_of(draft, release.stack)) {
     const ServiceSpec& spec = service->spec;
     if (is_one_off(*spec.task) ||
@@ -57,7 +58,7 @@ void add_orphans(const Draft& draft, const Releases& earlier, bool prunes, Stack
                                std::ranges::count(earlier.back()->pruned, spec.name) > 0;
     if (service->rollout && service->rollout->undo == UndoAction::kRemove) {
       release.pruned.push_back(spec.name);
-    } else if (prunes || has_given_way) {
+    } else if ((prunes && std::ranges::count(spared, spec.name) == 0) || has_given_way) {
       release.pruned.push_back(spec.name);
       // A replaced release may have changed the service, or taken its ports.
       const bool was_changed =
@@ -221,14 +222,15 @@ void plan_services(const Draft& draft, const StackRelease* proven, WallTime wall
 }  // namespace
 
 Result<StackRelease> plan_release(const Draft& draft, const Releases& earlier, StackRelease release,
-                                  bool prunes, WallTime wall) {
+                                  bool prunes, WallTime wall,
+                                  const std::vector<std::string>& spared) {
   const ReleaseRef proven = proven_release(earlier);
   release.number = earlier.empty() ? 1 : earlier.back()->number + 1;
   release.phase = ReleasePhase::kPulling;
   release.is_first = services_of(draft, release.stack).empty() ||
                      (!proven && !earlier.empty() && earlier.back()->is_first);
   release.plans.resize(release.services.size());
-  add_orphans(draft, earlier, prunes, release);
+  add_orphans(draft, earlier, prunes, spared, release);
   ES_CHECK(sort_in_start_order(release));
   compare_with_history(draft, earlier, release);
   plan_services(draft, proven.get(), wall, release);

@@ -7,8 +7,9 @@
 namespace es::orchestrator {
 
 // Completes a release that a client has asked for, except for its ID. `earlier`: the releases of its
-// stack. Errors: kInvalid if it has a service twice, or a cycle of dependencies.
+// stack. `spared`: as in SubmitRelease. Errors: kInvalid if it has a service twice, or a cycle of dependencies.
 Result<StackRelease> plan_release(const state::Draft& draft, const Releases& earlier,
-                                  StackRelease release, bool prunes, WallTime wall);
+                                  StackRelease release, bool prunes, WallTime wall,
+                                  const std::vector<std::string>& spared = {});
 
 }  // namespace es::orchestrator

@@ -4,6 +4,7 @@
 
 #include "core/allocator/ports.h"
 #include "core/base/text.h"
+#include "core/model/feature_level.h"
 #include "core/model/static_address.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
@@ -284,8 +285,19 @@ Result<CommandResult> apply_service(Draft& draft, const CommandContext& context,
     // An old migration may refuse newer data, so a rollback does not run it.
     after.is_skipped = plan.is_step && !plan.runs_step();
   });
+  set_data_rule(draft, release, index);
   if (starts_if_ended(release, plan)) start_ended_slots(draft, *draft.service(before->id));
   return result;
+}
+
+void set_data_rule(Draft& draft, const StackRelease& release, size_t index) {
+  const ServiceSpec& spec = release.services[index];
+  const ServicePlan plan = index < release.plans.size() ? release.plans[index] : ServicePlan();
+  const Ref<Service> service = draft.service_by_name(spec.name);
+  const DataRule rule = plan.is_spread ? DataRule::kSpread : DataRule::kShared;
+  if (service && service->data_rule != rule && !plan.is_orphan &&
+      has_compose_defaults(*spec.task) && draft.cluster()->feature_level >= kAllDataLevel)
+    edit_service(draft, service->id, [&](Service& one) { one.data_rule = rule; });
 }
 
 Status claim_ports(Draft& draft, const CommandContext& context, const StackRelease& release,

@@ -35,6 +35,9 @@ Result<CommandResult> add_service(state::Draft& draft, const CommandContext& con
 Result<CommandResult> apply_service(state::Draft& draft, const CommandContext& context,
                                     const StackRelease& release, size_t index);
 
+// Gives the service with this index its DataRule, if it exists.
+void set_data_rule(state::Draft& draft, const StackRelease& release, size_t index);
+
 // Takes the ports that apply_service() has left to other services, because these still served
 // them. Errors: kInvalid if a port is in use.
 Status claim_ports(state::Draft& draft, const CommandContext& context, const StackRelease& release,

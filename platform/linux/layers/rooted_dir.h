@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,6 +53,10 @@ class RootedDir {
 
   int descriptor() const { return root_.get(); }
 
+  // Those who list the tree leave out each cleaned path for which `test` is true.
+  void hide(std::function<bool(const std::string&)> test) { is_hidden_ = std::move(test); }
+  bool is_hidden(const std::string& path) const { return is_hidden_ && is_hidden_(path); }
+
  private:
   RootedDir(os::FileHandle root, Resolver resolver) : root_(std::move(root)), resolver_(resolver) {}
 
@@ -59,6 +64,7 @@ class RootedDir {
 
   os::FileHandle root_;
   Resolver resolver_;
+  std::function<bool(const std::string&)> is_hidden_;
 };
 
 }  // namespace es::layers

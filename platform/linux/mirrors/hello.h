@@ -22,7 +22,7 @@ struct OfferedVolume {
 };
 
 struct Hello {
-  std::vector<OfferedVolume> volumes;  // from 1 to kMaxVolumesPerMove
+  std::vector<OfferedVolume> volumes;  // from 1 to kMaxVolumesPerPass
 
   static constexpr auto kFields = field_list(field(4, "Volumes", &Hello::volumes));
 };

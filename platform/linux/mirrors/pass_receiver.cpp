@@ -35,7 +35,7 @@ Result<Hello> receive_hello(RecordStream& stream) {
   ES_TRY(const Record record, stream.receive());
   if (record.kind != Record::kHello) return invalid("the pass does not begin with a greeting");
   ES_TRY(Hello hello, wire::decode<Hello>(record.data));
-  if (hello.volumes.empty() || hello.volumes.size() > kMaxVolumesPerMove)
+  if (hello.volumes.empty() || hello.volumes.size() > kMaxVolumesPerPass)
     return invalid("the greeting is malformed");
   for (OfferedVolume& offered : hello.volumes) {
     Volume& volume = offered.origin.volume;

@@ -58,6 +58,12 @@ Result<BaseIndexes> read_base_indexes(layers::ByteSource& request,
 
 Status SnapshotSender::add_volume(const std::string& name, const std::string& directory) {
   ES_TRY(layers::RootedDir root, layers::RootedDir::open(directory));
+  // The merge record is read before the files, so it is never newer than they are.
+  return add_volume(name, std::move(root), merge_record_beside(directory));
+}
+
+Status SnapshotSender::add_volume(const std::string& name, layers::RootedDir root,
+                                  std::string merge_record) {
   Source& source = sources_.emplace_back(Source{name, std::move(root)});
   source.index.spill->set_directory(host_.directory);
   if (const auto base = bases_.extract(name)) {
@@ -70,8 +76,7 @@ Status SnapshotSender::add_volume(const std::string& name, const std::string& di
     return change.is_change() ? send_about(source, std::move(change)) : Status();
   };
   source.differ.emplace(source.root, source.index, send_change, cancellation_);
-  // The merge record is read before the files, so it is never newer than they are.
-  source.merge_record = merge_record_beside(directory);
+  source.merge_record = std::move(merge_record);
   return {};
 }
 

@@ -43,6 +43,7 @@ class SnapshotSender {
 
   // Call this first, for each volume. `directory` has its files.
   Status add_volume(const std::string& name, const std::string& directory);
+  Status add_volume(const std::string& name, layers::RootedDir root, std::string merge_record = {});
   // Returns true if this file of the volume is as in the base, so that it will not be read.
   bool is_saved(const std::string& name, const std::string& path, const Entry& found) const;
 

@@ -86,6 +86,7 @@ Result<Node> FileFinder::open(const std::string& path) {
 }
 
 Result<bool> FileFinder::stat(const std::string& path, struct stat& info) {
+  if (root_.is_hidden(path)) return false;
   const auto place = locate(path);
   if (!place.ok() || fstatat(place->first, place->second, &info, AT_SYMLINK_NOFOLLOW) != 0) {
     ES_CHECK(place.ok() ? check_vanished(path) : check_vanished(path, place.error()));

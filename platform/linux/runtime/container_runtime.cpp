@@ -120,9 +120,7 @@ void ContainerRuntime::start(ports::ContainerConfig config) {
   if (!containers_.contains(config.task)) TaskDirectory(options_, config.task).reset();
   data_checker_.forget(config.task);
   map_api_sources(options_, config);  // before volumes become bind mounts, too
-  for (const Mount& mount : config.mounts) {
-    if (mount.is_volume()) freezer_.volume_opened(mount.source);
-  }
+  for (const Mount& mount : config.mounts) freezer_.volume_opened(volumes::data_name_of(mount));
   starts_.add(std::move(config));
 }
 

@@ -33,8 +33,9 @@ void watch_tree(int inotify, const std::string& path, std::set<int>& watches) {
   }
 }
 
-bool is_named_volume(const Mount& mount) {
-  return mount.is_volume() && !mount.volume.labels.contains(kAnonymousLabel);
+bool is_reported_volume(const Mount& mount) {
+  return mount.is_volume() &&
+         (!mount.volume.labels.contains(kAnonymousLabel) || owner_of_kept_volume(mount.source));
 }
 
 }  // namespace
@@ -119,9 +120,9 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
                           Done<std::vector<Mount>> done, StackContents contents, CopyUser user) {
   uses_.erase(task);  // of an earlier container
   for (const Mount& mount : mounts) {
-    if (mount.is_volume()) uses_[task].push_back(mount.source);
+    if (const std::string name = data_name_of(mount); !name.empty()) uses_[task].push_back(name);
   }
-  const bool has_named = std::ranges::any_of(mounts, is_named_volume);
+  const bool has_reported = std::ranges::any_of(mounts, is_reported_volume);
   auto attach_each = [this, mounts = std::move(mounts), contents = std::move(contents),
                       user = std::move(user),
                       rootfs = std::move(rootfs)]() -> Result<std::vector<Mount>> {
@@ -133,9 +134,9 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
     }
     return attached;
   };
-  const auto work = [this, has_named, attach_each = std::move(attach_each)](const loop::Job&) {
+  const auto work = [this, has_reported, attach_each = std::move(attach_each)](const loop::Job&) {
     Result<std::vector<Mount>> result = attach_each();
-    if (has_named || !result.ok()) rescan();  // an anonymous volume may be absent
+    if (has_reported || !result.ok()) rescan();  // an anonymous volume may be absent
     return result;
   };
   disk_.start<std::vector<Mount>>(work, std::move(done));
@@ -264,7 +265,9 @@ void LocalVolumes::watch_unwritten(const std::vector<VolumeSummary>& volumes) {
         if (read(file_writes_->file().get(), events, sizeof events) > 0) scan_timer_.after({});
       });
     }
-    if (!os::exists(store_.directory_of(volume.name) + kMergeRecordFile)) continue;
+    if (!owner_of_kept_volume(volume.name) &&
+        !os::exists(store_.directory_of(volume.name) + kMergeRecordFile))
+      continue;
     watch_tree(file_writes_->file().get(), data_path(volume.name), watches_);
     // A write through the mount of a single file is not reported to its directory.
     watches_.insert(inotify_add_watch(file_writes_->file().get(),

@@ -20,6 +20,15 @@
 
 namespace es::volumes {
 
+// Returns the name under which LocalVolumes::uses() has the mount: that of its volume, or the host path
+// that it writes to. It is empty for any other mount.
+inline std::string data_name_of(const Mount& mount) {
+  if (mount.is_volume()) return mount.source;
+  const bool writes = mount.type == MountType::kBind && !mount.read_only &&
+                      mount.source.find('\n') == std::string::npos;
+  return writes ? normalized_path(mount.source) : std::string();
+}
+
 class LocalVolumes final : public ports::Volumes {
  public:
   using Listener = std::function<void(std::vector<VolumeSummary>)>;

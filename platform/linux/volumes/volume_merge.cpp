@@ -236,6 +236,34 @@ void VolumeMerge::remove(const std::string& path) {
   base_.erase(path);
 }
 
+std::string VolumeMerge::first_conflict() const {
+  const auto found = std::ranges::find_if(
+      base_, [](const auto& one) { return one.second.is_left_out && may_conflict(one.second); });
+  return found == base_.end() ? std::string() : found->first;
+}
+
+// A file that stays by choice is recorded as if it had arrived, so it conflicts again only when the project
+// changes it. No choice replaces a directory of a container.
+void VolumeMerge::apply_choice(ConflictChoice choice, const layers::FileList& project,
+                               MergePlan& plan) const {
+  const auto can_install = [&](const std::string& path) {
+    const auto location = data_.locate(path.substr(1));
+    struct stat info{};
+    return is_missing(path) || (location.ok() &&
+                                fstatat(location->parent.get(), location->name.c_str(), &info,
+                                        AT_SYMLINK_NOFOLLOW) == 0 &&
+                                !S_ISDIR(info.st_mode));
+  };
+  std::erase_if(plan.left_out, [&](const std::string& path) {
+    if (choice == ConflictChoice::kNone || !may_conflict(project.at(path))) return false;
+    if (choice == ConflictChoice::kBoard) return true;
+    if (!can_install(path)) return false;
+    plan.taken.push_back(path);
+    return true;
+  });
+  std::ranges::sort(plan.taken);
+}
+
 bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
   return last_merge_ == version_of(content);
 }
@@ -277,7 +305,9 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   if (content.image.empty())
     ES_CHECK(layers::unpack_tree(content.archive, scratch, kMaxFillArchiveBytes));
   ES_TRY(layers::FileList project, layers::list_files({source, {}}));
-  const MergePlan changes = plan(project);
+  MergePlan changes = plan(project);
+  // A rollback must not apply an earlier choice to what a container has changed since.
+  if (content.serial > highest_serial_) apply_choice(content.on_conflict, project, changes);
   struct stat top{};
   const bool is_directory = lstat(source.c_str(), &top) == 0 && S_ISDIR(top.st_mode);
   if (has_record_ && !last_merge_) {

@@ -1,7 +1,7 @@
 #pragma once
 // VolumeMerge: a three-way merge of the files of a stack into a volume
 // (docs/internals/design/releases.md#project-files). The base is the record of what earlier merges
-// have brought. What a container has changed always stays.
+// have brought. What a container has changed stays, unless the user has chosen the project's file.
 //
 // The data files of a project (layers::is_data_file) arrive all or none: none, if one of them would
 // change in or below a directory in which a container has changed a file.
@@ -10,6 +10,7 @@
 // leaves each file whole, and the next one completes it. All functions block.
 //
 //   <volume>/merged     the encoded MergeRecord
+//   <volume>/conflict   see VolumeMerge::first_conflict()
 //   <volume>/replaced/  the last file that a merge has replaced or removed at each path
 
 #include <cstdint>
@@ -42,6 +43,11 @@ struct MergePlan {
   std::vector<std::string>
       dropped;  // the same, but each merge sets these aside: no data, and no directory
 };
+
+// Returns true if a file that was left out needs a choice of the user. No choice brings a data file.
+inline bool may_conflict(const layers::ListedFile& file) {
+  return !file.is_data && file.kind != layers::TarEntry::Kind::kDirectory;
+}
 
 // One version of the files that a stack has for a volume.
 struct MergedContent {
@@ -79,6 +85,8 @@ class VolumeMerge {
   MergePlan plan(const layers::FileList& project) const;
   // Returns true if the volume has anything but what merges have brought, or lacks some of that.
   bool is_written() const { return !written_paths(1).empty(); }
+  // Returns a path that the last merge has left out without a choice; empty if there is none.
+  std::string first_conflict() const;
   const layers::FileList& base() const { return base_; }
 
   uint64_t highest_serial() const { return highest_serial_; }
@@ -95,6 +103,7 @@ class VolumeMerge {
 
   std::vector<std::string> written_paths(size_t max_count) const;
   bool touches_written_directory(const std::vector<std::string>& paths) const;
+  void apply_choice(ConflictChoice choice, const layers::FileList& project, MergePlan& plan) const;
   void remove(const std::string& path);
   void remove_later_files(std::vector<std::string> obsolete, uint64_t serial);
   bool is_missing(const std::string& path) const;

@@ -36,6 +36,7 @@ namespace {
 constexpr const char* kHandedOverFile = "/handed-over";
 constexpr const char* kStampFile = "/stamp";
 constexpr const char* kRestoredFile = "/restored";
+constexpr const char* kConflictFile = "/conflict";
 constexpr const char* kTrashPrefix = ".trash-";
 
 // Each needs an inotify watch while its volume is unwritten.
@@ -120,9 +121,13 @@ Status save_volume(const std::string& directory, const Volume& volume) {
 
 CopyRecord new_record() { return {{record_number(crypto::OsRandom().next())}}; }
 
-// Only a named volume can outlive its task, and so meet another copy of its data.
+bool ends_with_its_task(const Volume& volume) {
+  return volume.labels.contains(kAnonymousLabel) && !owner_of_kept_volume(volume.name);
+}
+
+// Only a volume that outlives its task can meet another copy of its data.
 CopyRecord opened_record(const Volume& volume, const CopyUser& user) {
-  if (volume.labels.contains(kAnonymousLabel)) return volume.record;
+  if (ends_with_its_task(volume)) return volume.record;
   return opened_by(volume.record, user, crypto::OsRandom().next());
 }
 
@@ -131,16 +136,38 @@ CopyRecord opened_record(const Volume& volume, const CopyUser& user) {
 // options, and keeps its labels.
 Status apply_definition(const std::string& directory, const VolumeOptions& wanted, Volume& volume) {
   const std::string stack = label_value(wanted.labels, kStackLabel);
-  const std::string owner = label_value(volume.labels, kStackLabel);
+  const bool is_kept = wanted.labels.contains(kAnonymousLabel);  // its name says whose it is
+  const std::string owner = is_kept ? stack : label_value(volume.labels, kStackLabel);
   if (stack.empty() || (owner != stack && wanted.driver.options.empty())) return {};
   if (wanted.driver.options != volume.options) {
-    return conflict("it exists with other driver_opts than stack " + stack +
-                    " defines; give it another name, or remove it with `edgeswarm volume rm " +
-                    volume.name + "` on this node");
+    return conflict(
+        "it exists with other driver_opts than stack " + stack +
+        " defines; give it another name, or remove it with `edgeswarm volume rm --force " +
+        volume.name + "` on this node");
   }
   if (owner != stack || volume.labels == wanted.labels || volume.set_aside) return {};
   volume.labels = wanted.labels;
   return save_volume(directory, volume);
+}
+
+// The files of the image are no data, so they become the base from which was_written() sees a change.
+// Without that base, the volume counts as written.
+void record_seed(const std::string& directory) {
+  Result<layers::FileList> files = layers::list_files({directory + "/_data", {}});
+  if (!files.ok()) return;
+  for (auto& [path, file] : *files) {
+    if (struct stat info{}; lstat((directory + "/_data" + path).c_str(), &info) == 0)
+      file.modified_ns = int64_t{info.st_mtim.tv_sec} * seconds(1).ns + info.st_mtim.tv_nsec;
+  }
+  static_cast<void>(save_merge_record(directory, {0, {}, layers::print_file_list(*files)}).ok());
+}
+
+// Each scan reports the conflict, and the record of the merge may list 100,000 files.
+Status note_conflict(const std::string& directory, const VolumeMerge& files) {
+  const std::string path = files.first_conflict();
+  if (os::read_small_file(directory + kConflictFile).value_or("") == path) return {};
+  return path.empty() ? os::remove_file(directory + kConflictFile)
+                      : os::write_file_atomically(directory + kConflictFile, path, 0600);
 }
 
 // Returns a mount without a path, which ends with its descriptor. `options`: as for mount(8).
@@ -227,7 +254,8 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
   for (const VolumeSummary& volume : all) {
     const auto known = expected.extract(volume.name);
     // On a full card, the volume is only unprotected.
-    const VolumeIndex::Entry entry{volume.created_at};
+    const VolumeIndex::Entry entry{volume.created_at,
+                                   owner_of_kept_volume(volume.name).has_value()};
     if (volume.is_bindable && (!known || known.mapped() != entry))
       (void)index_.add(volume.name, entry);
   }
@@ -252,11 +280,13 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     Result<Volume> record = read_record(name);
     if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
     const Volume volume = std::move(record).value_or({name, {}, {}});  // its data is still there
-    if (volume.labels.contains(kAnonymousLabel)) continue;
+    if (ends_with_its_task(volume)) continue;
     ES_TRY(const VolumeMoveId move, handed_over(name));
     summaries.push_back(summary_of(volume, move));
     summaries.back().is_absent = volume.is_bind() && !check_has_disk(volume.option("device")).ok();
     summaries.back().stamp = read_stamp(directory_of(name));
+    summaries.back().traits.conflict =
+        os::read_small_file(directory_of(name) + kConflictFile).value_or("");
     if (!binds_when_written(volume) || !has_data || volume.set_aside) continue;
     ES_TRY(summaries.back().is_bindable, was_written(directory_of(name), volume));
   }
@@ -310,7 +340,7 @@ Result<Volume> VolumeStore::create(Volume volume, const std::optional<CopyUser>&
   if (index_.contains(volume.name)) {
     return unavailable(
         "it is missing in " + directory_ +
-        "; connect its disk, or to start without its data, run `edgeswarm volume rm " +
+        "; connect its disk, or to start without its data, run `edgeswarm volume rm --force " +
         volume.name + "` on this node");
   }
   ES_CHECK(check_can_add(volume));
@@ -409,6 +439,7 @@ Status VolumeStore::exchange_data(const std::string& name, const std::string& re
       ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile,
                                          std::to_string(files.highest_serial()), 0600));
     ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
+    ES_CHECK(os::remove_file(directory_of(name) + kConflictFile));
     if (renameat2(AT_FDCWD, data_path(name).c_str(), AT_FDCWD, data_path(replacement).c_str(),
                   RENAME_EXCHANGE) != 0)
       return os::os_error("cannot replace " + data_path(name));
@@ -564,7 +595,11 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
     if (!source && errno != ENOENT)
       return os::os_error("cannot open " + mount.target + " in the image");
   }
+  const bool is_new_kept = binds_when_written(volume) && owner_of_kept_volume(volume.name) &&
+                           os::DirectoryReader(data_path(volume.name)).next() == nullptr &&
+                           !os::exists(directory_of(volume.name) + kMergeRecordFile);
   ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get()) : fill(volume.name, source.get()));
+  if (is_new_kept) record_seed(directory_of(volume.name));
   return mount;
 }
 
@@ -582,7 +617,12 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
   const auto content = contents.by_volume.find(name);
   if (content == contents.by_volume.end()) return {};
   ES_TRY(VolumeMerge volume, VolumeMerge::open(directory_of(name)));
-  if (volume.has_merged(content->second)) return {};
+  // A full card must not keep the task away.
+  const auto note = [&] { static_cast<void>(note_conflict(directory_of(name), volume).ok()); };
+  if (volume.has_merged(content->second)) {
+    note();
+    return {};
+  }
   // A deploy replaces the data once, and not again after a rollback or a restore.
   const uint64_t before_restore =
       leading_number<uint64_t>(os::read_small_file(directory_of(name) + kSerialFile).value_or(""));
@@ -594,6 +634,7 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
   ES_TRY(const std::string scratch, empty_scratch());
   const Status merged = volume.merge(content->second, contents.owner, scratch);
   const Status removed = os::remove_tree(scratch);  // the disk may be full
+  if (merged.ok()) note();
   return merged.ok() ? removed : merged;
 }
 

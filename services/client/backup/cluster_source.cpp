@@ -206,14 +206,16 @@ Result<state::Tables> copy_cluster_state(const Console& console, const std::stri
 
 }  // namespace
 
-Status copy_cluster(const Console& console, const std::string& endpoint, Selection selection,
-                    BackupReader* base, BackupWriter& out) {
+Result<DirectoryOutcome> copy_cluster(const Console& console, const std::string& endpoint,
+                                      const Selection& selection, BackupReader* base,
+                                      BackupWriter& out) {
+  const uint64_t first_room_bytes = selection.room_bytes ? selection.room_bytes() : UINT64_MAX;
   ES_TRY(const state::Tables tables, copy_cluster_state(console, endpoint, out));
   ClusterNodes nodes(console, endpoint, out.parts().front().part.node);
   if (selection.has_images)
     ES_CHECK(ClusterImages(console, nodes, tables, base, out).copy_images());
-  if (!selection.has_volumes) return {};
-  return ClusterVolumes(console, nodes, tables, base, out).copy_all(selection.has_bind_volumes);
+  if (!selection.has_volumes) return DirectoryOutcome();
+  return ClusterVolumes(console, nodes, tables, selection, base, out).copy_all(first_room_bytes);
 }
 
 }  // namespace es::client::backup

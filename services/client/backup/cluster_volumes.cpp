@@ -1,18 +1,30 @@
 #include "services/client/backup/cluster_volumes.h"
 
 #include <algorithm>
+#include <span>
 
+#include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/state/backup_groups.h"
+#include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
 #include "services/client/backup/snapshot_writer.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/document.h"
+#include "services/shared/json/response.h"
 #include "services/shared/schema/volume_copy.h"
 
 namespace es::client::backup {
 
 namespace {
+
+constexpr int kMeasureTimeoutMs = 3'600'000;       // The node walks through all files.
+constexpr uint64_t kMinReservedBytes = 256 << 10;  // The file must still get its end.
+
+std::string label_command(const VolumeCopy& copy, const char* value) {
+  return "`edgeswarm service update --label-add " + std::string(kBackupLabel) + "=" + copy.name +
+         "=" + value + " " + (copy.claims.empty() ? "SERVICE" : copy.claims.back().service) + "`";
+}
 
 // The body of a request for a snapshot: the indexes that the base has for its volumes.
 class SnapshotRequest final : public layers::ByteSource {
@@ -46,21 +58,168 @@ bool is_readable(const state::Ref<VolumeCopy>& copy) {
 }  // namespace
 
 // Bound copies come first, so that a restore gives them the first choice of a node.
-Status ClusterVolumes::copy_all(bool with_binds) {
+ClusterVolumes::Copies ClusterVolumes::choose_copies() const {
+  const state::Draft draft(tables_);
   Copies copies;
-  for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
+  for (const CopyState state : {CopyState::kBound, CopyState::kUnbound, CopyState::kExempt}) {
     for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
       const bool has_had_data =
           copy->exists() || copy->is_missing() || !copy->promoted_from.empty();
       if (copy->state != state || !has_had_data || copy->is_old_copy()) continue;
-      if (copy->is_host_path() || (copy->has_options && !with_binds))
-        console_.warn(skipped_volume_text(console_, part_for({copy})));
-      else
+      const std::string why = state::why_not_saved(draft, *copy);
+      if (why.empty())
         copies.push_back(copy);
+      else if (is_worth_listing(draft, *copy))
+        list_omitted(*copy, why);
     }
   }
-  for (const Copies& group : state::backup_groups(tables_, copies)) ES_CHECK(copy_group(group));
+  return copies;
+}
+
+void ClusterVolumes::list_omitted(const VolumeCopy& copy, const std::string& why) const {
+  console_.warn(paragraph(console_, omitted_text(tables_, copy, why)));
+}
+
+std::string ClusterVolumes::backups_directory_on(NodeId node) const {
+  return node == (selection_.node.empty() ? nodes_.self() : selection_.node) ? selection_.directory
+                                                                             : "";
+}
+
+Result<schema::DirectorySize> ClusterVolumes::measure(const Copies& one) {
+  const VolumeCopy& copy = *one.front();
+  if (copy.is_absent()) return unavailable("it is missing on its node");
+  http::ClientRequest request;
+  request.target =
+      "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/size" +
+      query({{"node", copy.node_id.to_string()}, {"backups", backups_directory_on(copy.node_id)}});
+  request.timeout_ms = kMeasureTimeoutMs;
+  auto response = nodes_.engine_of(nodes_.self()).request(request);
+  while (!response.ok() && nodes_.should_retry(part_for(one), response.error()))
+    response = nodes_.engine_of(nodes_.self()).request(request);
+  ES_CHECK(response);
+  return read_as<schema::DirectorySize>(json::parse_response(response->body));
+}
+
+Status ClusterVolumes::measure_all(Copies& directories) {
+  std::vector<std::string> undecided;
+  for (const state::Ref<VolumeCopy>& copy : std::exchange(directories, {})) {
+    const Result<schema::DirectorySize> size = measure({copy});
+    const bool takes_large = (copy->is_host_path() ? selection_.takes_large_directories
+                                                   : selection_.takes_large_volumes) ||
+                             state::backup_choice(state::Draft(tables_), *copy) == true;
+    if (!size.ok()) {
+      ES_CHECK(out_.add_failed_part(part_for({copy}), size.error().message));
+    } else if (!size->not_saved.empty()) {
+      list_omitted(*copy, size->not_saved);
+    } else if (size->size_bytes > kMaxUnaskedBackupBytes && !takes_large) {
+      undecided.push_back(part_for({copy}).title() + " (" + human_size(size->size_bytes) +
+                          "); choose with " + label_command(*copy, "true") + ", or with false");
+    } else {
+      sizes_[copy->id] = *size;
+      directories.push_back(copy);
+    }
+  }
+  if (!undecided.empty()) outcome_.undecided = "lacks " + joined_with(undecided, "; and ");
   return {};
+}
+
+// Files that have changed in place do not show in this, so copy_snapshot() watches the room, too.
+uint64_t ClusterVolumes::growth_bytes(const VolumeCopy& copy) const {
+  const uint64_t bytes = sizes_.at(copy.id).size_bytes;
+  const uint32_t number = base_part_of(copy);
+  if (number == 0) return bytes;
+  const std::vector<SavedVolume>& volumes = base_->parts()[number].part.volumes;
+  const auto saved = std::ranges::find(volumes, copy.name, &SavedVolume::name);
+  return saved == volumes.end() || !saved->directory
+             ? 0
+             : bytes - std::min(bytes, saved->directory->size_bytes);
+}
+
+Status ClusterVolumes::note_lack_of_room(const state::Ref<VolumeCopy>& copy) {
+  const Part part = part_for({copy});
+  const std::string why = "its " + human_size(sizes_.at(copy->id).size_bytes) +
+                          " do not fit; use a larger disk, or leave it out with " +
+                          label_command(*copy, "false");
+  outcome_.left_out +=
+      (outcome_.left_out.empty() ? "lacks " : "; and ") + part.title() + ": " + why;
+  outcome_.lacking_room.insert(part.title());
+  return out_.add_failed_part(part, why);
+}
+
+// The small ones come first, so that a database on a second disk never gives way to films.
+Status ClusterVolumes::keep_those_that_fit(Copies& directories) {
+  std::ranges::stable_sort(directories, {},
+                           [this](const auto& copy) { return growth_bytes(*copy); });
+  uint64_t budget_bytes = room_bytes() - std::min(room_bytes(), reserved_bytes_);
+  for (const state::Ref<VolumeCopy>& copy : std::exchange(directories, {})) {
+    if (growth_bytes(*copy) > budget_bytes) {
+      ES_CHECK(note_lack_of_room(copy));
+      continue;
+    }
+    budget_bytes -= growth_bytes(*copy);
+    directories.push_back(copy);
+  }
+  return {};
+}
+
+// A task's directories and volumes are of one instant, unless the room runs out while they are read.
+Status ClusterVolumes::copy_with_directories(const Copies& group) {
+  const size_t first = out_.parts().size();
+  ES_CHECK(copy_group(group));
+  Copies ordinary;
+  for (const state::Ref<VolumeCopy>& copy : group) {
+    const auto has_it = [&](const ListedPart& listed) {
+      return listed.end.is_sound() &&
+             std::ranges::count(listed.part.volumes, copy->name, &SavedVolume::name) > 0;
+    };
+    if (!copy->has_options)
+      ordinary.push_back(copy);
+    else if (has_overflowed_)
+      ES_CHECK(note_lack_of_room(copy));
+    else if (std::ranges::any_of(std::span(out_.parts()).subspan(first), has_it))
+      outcome_.saved.push_back(copy->id);
+  }
+  if (!std::exchange(has_overflowed_, false)) return {};
+  outcome_.lacking_room.insert(out_.parts()[first].part.title());
+  return ordinary.empty() ? Status() : copy_group(ordinary);
+}
+
+// The directories come last, and leave room for two more files with all else. So they never cost the
+// backup of a database, neither now nor in the next run.
+Result<DirectoryOutcome> ClusterVolumes::copy_all(uint64_t first_room_bytes) {
+  const Copies copies = choose_copies();
+  Copies directories;
+  std::ranges::copy_if(copies, std::back_inserter(directories), &VolumeCopy::has_options);
+  ES_CHECK(measure_all(directories));
+  std::vector<Copies> groups = state::backup_groups(tables_, copies);
+  const auto keep_only_chosen = [&] {
+    for (Copies& group : groups)
+      std::erase_if(group, [&](const auto& one) {
+        return one->has_options && std::ranges::count(directories, one) == 0;
+      });
+  };
+  const auto copy_ordinary_groups = [&]() -> Status {
+    keep_only_chosen();
+    for (Copies& group : groups) {
+      if (!group.empty() && std::ranges::none_of(group, &VolumeCopy::has_options))
+        ES_CHECK(copy_group(std::exchange(group, {})));
+    }
+    return {};
+  };
+  ES_CHECK(copy_ordinary_groups());
+  reserved_bytes_ =
+      kMinReservedBytes + 2 * (first_room_bytes - std::min(first_room_bytes, room_bytes()));
+  ES_CHECK(keep_those_that_fit(directories));
+  ES_CHECK(copy_ordinary_groups());
+  std::erase_if(groups, [](const Copies& group) { return group.empty(); });
+  std::ranges::stable_sort(groups, {}, [this](const Copies& group) {
+    uint64_t bytes = 0;
+    for (const state::Ref<VolumeCopy>& copy : group)
+      bytes += copy->has_options ? growth_bytes(*copy) : 0;
+    return bytes;
+  });
+  for (const Copies& group : groups) ES_CHECK(copy_with_directories(group));
+  return std::move(outcome_);
 }
 
 Part ClusterVolumes::part_for(const Copies& group) const {
@@ -90,12 +249,15 @@ Result<Volume> ClusterVolumes::inspect(const Part& part, const VolumeCopy& copy)
   if (copy.is_absent() && copy.fault != DiskFault::kReadOnly)
     return unavailable(copy.fault == DiskFault::kNone ? "it is missing on its node"
                                                       : "its disk has failed");
+  if (copy.is_host_path()) return Volume{copy.name, {}, {}};
   const std::string path = "/volumes/" + path_escape(copy.name) + "?record=1";
   auto document = nodes_.engine_of(copy.node_id).get(path);
   while (!document.ok() && nodes_.should_retry(part, document.error()))
     document = nodes_.engine_of(copy.node_id).get(path);
   if (!document.ok()) return document.error();
-  Volume volume{copy.name, {}, {{"o", text_at(*document, "/Options/o")}}};
+  Volume volume{copy.name, {}, {}};
+  for (const auto& [key, value] : value_at(*document, "/Options").items())
+    volume.options[key] = text_of(value);
   for (const auto& [key, value] : value_at(*document, "/Labels").items())
     volume.labels[key] = text_of(value);
   volume.record = read_as<CopyRecord>(value_at(*document, "/Record")).value_or({});
@@ -141,18 +303,18 @@ Status ClusterVolumes::copy_together(const Copies& group) {
     SavedVolume saved = whole.volumes[i];
     saved.labels = volume->labels;
     saved.record = volume->record;
-    if (saved.is_bind && !volume->is_bind())
-      console_.warn(skipped_volume_text(console_, part_for({group[i]})));
-    else
-      part.add_volume(std::move(saved));
+    saved.options = volume->options;
+    if (saved.is_bind) saved.directory = sizes_.at(group[i]->id);
+    part.add_volume(std::move(saved));
   }
-  if (part.volumes.empty()) return {};
   return copy_snapshot(part, std::ranges::all_of(group, &VolumeCopy::is_mirrored));
 }
 
 Status ClusterVolumes::copy_snapshot(const Part& part, bool prefers_mirror) {
   std::vector<std::string> others;
-  for (size_t i = 1; i < part.volumes.size(); ++i) others.push_back(part.volumes[i].name);
+  for (size_t i = 1; i < part.volumes.size(); ++i)
+    others.push_back(http::percent_encode(part.volumes[i].name));
+  const bool has_directory = std::ranges::any_of(part.volumes, &SavedVolume::is_bind);
   SnapshotWriter snapshot(out_, part);
   for (;;) {
     SnapshotRequest body(part, base_);
@@ -162,10 +324,15 @@ Status ClusterVolumes::copy_snapshot(const Part& part, bool prefers_mirror) {
                      "/snapshot" +
                      query({{"with", joined_with(others, ",")},
                             {"node", part.node.to_string()},
+                            {"backups", has_directory ? backups_directory_on(part.node) : ""},
                             {"prefer-mirror", prefers_mirror ? "1" : ""}});
     request.upload = [&] { return body.next(); };
-    request.on_body = [&](std::string_view chunk) { return snapshot.write(chunk); };
+    request.on_body = [&](std::string_view chunk) {
+      has_overflowed_ = has_directory && room_bytes() < reserved_bytes_ + chunk.size();
+      return !has_overflowed_ && snapshot.write(chunk);
+    };
     const auto response = nodes_.engine_of(nodes_.self()).request(std::move(request));
+    if (has_overflowed_) return snapshot.finish(over_limit("the disk of the backup is full"), {});
     if (response.ok()) break;
     if (snapshot.has_begun()) return snapshot.finish(response.error(), {});
     if (!std::exchange(prefers_mirror, false) && !nodes_.should_retry(part, response.error()))

@@ -3,6 +3,7 @@
 
 #include "core/state/tables.h"
 #include "services/client/backup/backup_reader.h"
+#include "services/client/backup/backup_source.h"
 #include "services/client/backup/backup_writer.h"
 #include "services/client/backup/cluster_nodes.h"
 
@@ -12,15 +13,34 @@ class ClusterVolumes {
  public:
   // All arguments outlive this object. `base` is null for a full file.
   ClusterVolumes(const Console& console, ClusterNodes& nodes, const state::Tables& tables,
-                 BackupReader* base, BackupWriter& out)
-      : console_(console), nodes_(nodes), tables_(tables), base_(base), out_(out) {}
+                 const Selection& selection, BackupReader* base, BackupWriter& out)
+      : console_(console),
+        nodes_(nodes),
+        tables_(tables),
+        selection_(selection),
+        base_(base),
+        out_(out) {}
 
-  // A group that cannot be read is recorded with its error. Errors: those of `out`.
-  Status copy_all(bool with_binds);
+  // A group that cannot be read is recorded with its error. `first_room_bytes` is the room that the file
+  // had when it was empty. Errors: those of `out`.
+  Result<DirectoryOutcome> copy_all(uint64_t first_room_bytes);
 
  private:
   using Copies = std::vector<state::Ref<VolumeCopy>>;
 
+  Copies choose_copies() const;
+  void list_omitted(const VolumeCopy& copy, const std::string& why) const;
+  uint64_t room_bytes() const {
+    return selection_.room_bytes ? selection_.room_bytes() : UINT64_MAX;
+  }
+  std::string backups_directory_on(NodeId node) const;
+  Result<schema::DirectorySize> measure(const Copies& one);
+  uint64_t growth_bytes(const VolumeCopy& copy) const;
+  // Both remove from `directories` what the file will not have.
+  Status measure_all(Copies& directories);
+  Status keep_those_that_fit(Copies& directories);
+  Status note_lack_of_room(const state::Ref<VolumeCopy>& copy);
+  Status copy_with_directories(const Copies& group);
   Part part_for(const Copies& group) const;
   uint32_t base_part_of(const VolumeCopy& copy) const;
   // Returns the volume as its node has it.
@@ -34,8 +54,13 @@ class ClusterVolumes {
   const Console& console_;
   ClusterNodes& nodes_;
   const state::Tables& tables_;
+  const Selection& selection_;
   BackupReader* const base_;
   BackupWriter& out_;
+  std::map<VolumeCopyId, schema::DirectorySize> sizes_;
+  uint64_t reserved_bytes_ = 0;  // No directory may take this much of the room.
+  bool has_overflowed_ = false;  // The last snapshot has reached that reserve.
+  DirectoryOutcome outcome_;
 };
 
 }  // namespace es::client::backup

@@ -15,6 +15,7 @@
 #include "core/base/time.h"
 #include "core/model/copy_record.h"
 #include "core/model/meta.h"
+#include "services/shared/schema/volume_copy.h"
 
 namespace es::client::backup {
 
@@ -71,16 +72,21 @@ struct BaseName {
 struct SavedVolume {
   std::string name;
   Labels labels = {};
-  bool is_bind = false;  // it is the directory of a volume with o=bind
+  bool is_bind =
+      false;  // it is a host directory, whose path is `name`, or that of a volume with o=bind
   // The part of the base to whose volume of this name the changes apply; 0: they begin with no files.
   uint32_t base_part = 0;
   CopyRecord record =
       {};  // with the stamp from before the files were read; empty in earlier versions
+  // Only with `is_bind`, and not in earlier versions: where the files belong, and how large they were.
+  Labels options = {};
+  std::optional<schema::DirectorySize> directory = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &SavedVolume::name), field(2, "Labels", &SavedVolume::labels),
       field(3, "Bind", &SavedVolume::is_bind), field(4, "BasePart", &SavedVolume::base_part),
-      field(5, "Record", &SavedVolume::record));
+      field(5, "Record", &SavedVolume::record), field(6, "Options", &SavedVolume::options),
+      field(7, "Directory", &SavedVolume::directory));
   bool operator==(const SavedVolume&) const = default;
 };
 
@@ -103,8 +109,11 @@ struct Part {
   // Returns a text such as "volume db of pi-2".
   std::string title() const {
     if (kind == PartKind::kState) return "the cluster's state";
-    return std::string(volumes.size() > 1 ? "volumes" : to_string(kind)) + " " + name + " of " +
-           hostname;
+    const bool is_directory = volumes.size() == 1 && name.starts_with('/');
+    return std::string(is_directory         ? "directory"
+                       : volumes.size() > 1 ? "volumes"
+                                            : to_string(kind)) +
+           " " + name + " of " + hostname;
   }
 
   static constexpr auto kFields =

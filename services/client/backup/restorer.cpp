@@ -108,11 +108,12 @@ struct ListedVolume {
   const ListedPart& listed;
   const SavedVolume& saved;
 
-  std::string title() const { return "volume " + saved.name + " of " + listed.part.hostname; }
-  // Returns a name for a second volume with this data.
-  std::string other_name(const char* mark) const {
-    return saved.name.substr(0, 200) + mark + short_id(listed.part.node.to_string());
+  std::string title() const {
+    return (saved.name.starts_with('/') ? "directory " : "volume ") + saved.name + " of " +
+           listed.part.hostname;
   }
+  // Returns a name for a second volume with this data.
+  std::string other_name(const char* mark) const { return other_name_of(listed.part, saved, mark); }
 };
 
 // Notes a failure to read the file, which ends the restore even with --keep-going.
@@ -169,7 +170,7 @@ class Restorer {
   // With another name than the saved one, the new volume is set aside as a copy of that one.
   Status import_volume(const ListedVolume& volume, const std::string& name,
                        const std::string& node);
-  Status use_newer_mirror(const ListedVolume& volume, const std::string& hostname);
+  Status use_newer_mirror(const ListedVolume& volume, const schema::RestorePlan& plan);
   Status restore_images(const ListedPart& listed);
   Status restore_volume(const ListedVolume& volume);
   Status import_beside(const ListedVolume& volume, const std::string& reason);
@@ -189,6 +190,7 @@ class Restorer {
   std::set<std::string> awaited_boards_;                         // those whose volumes wait
   bool has_found_work_ = false;
   bool has_waited_ = false;
+  bool is_incomplete_ = false;
   std::vector<std::string> survivors_;  // the volumes of the current group that a board still has
   // Those that a board has in an older state than the backup, by its ID. They are replaced together.
   std::map<std::string, std::vector<RestoreSource>> outdated_;
@@ -256,16 +258,24 @@ RestoreSource Restorer::source_of(const ListedVolume& volume) {
     ES_TRY(auto archive, open_volume(file_, volume.listed, volume.saved));
     return {std::make_unique<WatchedSource>(std::move(archive), read_)};
   };
-  return {volume.saved.name, volume.saved.labels, open, saved_record(volume)};
+  return {volume.saved.name, volume.saved.labels, open, saved_record(volume),
+          place_of(tables_, volume.listed.part, volume.saved)};
 }
 
 Status Restorer::import_volume(const ListedVolume& volume, const std::string& name,
                                const std::string& node) {
-  return import_source(endpoint_, source_of(volume), name, node);
+  ES_TRY(const std::string note, import_source(endpoint_, source_of(volume), name, node));
+  if (!note.empty()) say(note + ".");
+  return {};
 }
 
-// The promotion takes the other volumes of its tasks along.
-Status Restorer::use_newer_mirror(const ListedVolume& volume, const std::string& hostname) {
+// The promotion takes the other volumes of its tasks along. A board reports before it has a session.
+Status Restorer::use_newer_mirror(const ListedVolume& volume, const schema::RestorePlan& plan) {
+  const std::string& hostname = plan.hostname;
+  for (Polling poll(kReportTimeout); poll.next();) {
+    if (text_at(engine().get("/nodes/" + plan.node).value_or(Json()), "/Status/State") == "ready")
+      break;
+  }
   ES_CHECK(engine().post("/edgeswarm/v1/volumes/" + path_escape(volume.saved.name) + "/promote" +
                          query({{"from", volume.listed.part.node.to_string()}})));
   say("The mirror of " + volume.title() + " on " + hostname +
@@ -333,6 +343,7 @@ Status Restorer::measure_volumes(NodeId node) {
   for (const ListedPart& listed : file_.parts()) {
     if (listed.part.node != node || !listed.end.is_sound()) continue;
     for (const SavedVolume& saved : listed.part.volumes) {
+      if (saved.is_bind) continue;  // It does not go to the disk of the volumes.
       ES_TRY(const auto archive, open_volume(file_, listed, saved));
       for (;;) {
         ES_TRY(const std::string_view chunk, archive->next());
@@ -369,7 +380,8 @@ void Restorer::note_waiting(const ListedVolume& volume, const std::string& reaso
 
 Status Restorer::restore_volume(const ListedVolume& volume) {
   const Part& part = volume.listed.part;
-  if (volume.saved.is_bind) return import_beside(volume, "copy it to its directory yourself");
+  if (volume.saved.is_bind && !volume.saved.directory)
+    return import_beside(volume, "copy it to its directory yourself");
   const auto plan = plan_volume(volume);
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
   if (!plan.ok()) {
@@ -381,7 +393,7 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
     return {};
   }
   has_found_work_ = true;
-  if (plan->has_newer_mirror) return use_newer_mirror(volume, plan->hostname);
+  if (plan->has_newer_mirror) return use_newer_mirror(volume, *plan);
   if (plan->has_older_copy) {
     outdated_[plan->node].push_back(source_of(volume));
     say(plan->hostname + " has an older state of " + volume.title() +
@@ -405,15 +417,19 @@ Status Restorer::restore_volume(const ListedVolume& volume) {
     source.name = name;
     source.labels.clear();
     source.record = {};
-    const Status imported = import_source(endpoint_, source, name, "");
-    if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
+    source.place.reset();
+    const auto imported = import_source(endpoint_, source, name, "");
+    if (!imported.ok() && imported.error().code != Errc::kConflict) return imported.error();
     warn("no node can take " + volume.title() + ", because a node has only one volume of a name; " +
          "its data is on this node as volume " + name);
     return {};
   }
   const Status imported =
       plan->is_imported ? Status() : import_volume(volume, volume.saved.name, node);
-  // Many small files take more room than their archive.
+  if (!imported.ok() && imported.error().code == Errc::kUnauthorized && volume.saved.is_bind)
+    return import_beside(
+        volume, imported.error().message + "; create the volume, and copy the files yourself");
+  // Many small files take more room than their archive, and the disk of a directory may not be mounted.
   if (!imported.ok() && imported.error().code == Errc::kLimit) {
     note_waiting(volume, plan->hostname + ": " + imported.error().message);
     return {};
@@ -459,6 +475,7 @@ Status Restorer::restore_images(const ListedPart& listed) {
 
 Status Restorer::restore_part(const ListedPart& listed) {
   if (!listed.end.is_sound()) {
+    is_incomplete_ = true;
     warn(
         incomplete_text(listed) +
         (listed.end.error.empty()
@@ -478,7 +495,9 @@ Status Restorer::restore_part(const ListedPart& listed) {
     ES_CHECK(check_restored(listed.part.title(), begin_replacements(endpoint_, sources, node)));
   if (!has_finished_ && !survivors_.empty() &&
       std::ssize(survivors_) <
-          std::ranges::count(listed.part.volumes, false, &SavedVolume::is_bind))
+          std::ranges::count_if(listed.part.volumes, [](const SavedVolume& one) {
+            return !one.is_bind || one.directory;
+          }))
     warn(listed.part.title() +
          " are now of different times; for those of the backup, run "
          "`edgeswarm volume restore` with this file and all of them");
@@ -514,12 +533,17 @@ Status Restorer::finish(const Cluster& cluster) {
 }
 
 Status Restorer::report_waiting() const {
+  if (awaited_boards_.empty() && is_incomplete_)
+    return unavailable(
+        "the cluster is restored, but the backup is incomplete; see the warnings above, and "
+        "`edgeswarm status`");
   if (awaited_boards_.empty()) return {};
   return unavailable(
       "some volumes wait, and so do their services; the others start. Join new boards "
       "named " +
       joined_with({awaited_boards_.begin(), awaited_boards_.end()}, ", ") +
-      ", or any with room (see `edgeswarm join-token worker`), and then run this "
+      ", or any with room (see `edgeswarm join-token worker`), mount the disks that are named "
+      "above, and then run this "
       "command again");
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/state/volume_bindings.h"
 #include "services/client/console/human.h"
 #include "services/client/console/inspect.h"
 #include "services/client/console/table.h"
@@ -55,6 +56,16 @@ std::string summary_text(const Console& console, const BackupReader& file,
       if (end.is_sound()) size = "(same group)";
     }
   }
+  const state::Draft draft(tables);
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    const auto has_it = [&, &one = *copy](const ListedPart& listed) {
+      return listed.part.node == one.node_id &&
+             std::ranges::count(listed.part.volumes, one.name, &SavedVolume::name) > 0;
+    };
+    if (copy->exists() && is_worth_listing(draft, *copy) &&
+        std::ranges::none_of(file.parts(), has_it))
+      table.rows.push_back({"volume", copy->name, state::hostname_of(draft, *copy), "left out"});
+  }
   const Part& first = file.parts().front().part;
   return name_lines("Cluster", {tables.cluster()->id.to_string()}) +
          name_lines("Created", {json::rfc3339(first.read_at) + " (" +
@@ -74,14 +85,23 @@ std::string incomplete_text(const ListedPart& listed) {
          listed.part.title() + ": " + listed.end.error;
 }
 
-std::string skipped_volume_text(const Console& console, const Part& part) {
-  if (part.name.starts_with('/'))
-    return paragraph(console, "WARNING: directory " + part.name + " of " + part.hostname +
-                                  " is not in the backup; back it up yourself");
-  return paragraph(
-      console,
-      "WARNING: " + part.title() +
-          " has driver options; back up its device yourself, or for o=bind, add --bind-volumes");
+// The files of a project and of an image are no loss.
+bool is_worth_listing(const state::Draft& draft, const VolumeCopy& copy) {
+  if (copy.state != CopyState::kExempt)
+    return copy.state != CopyState::kAbandoned && !copy.is_old_copy();
+  return !owner_of_kept_volume(copy.name) &&
+         std::ranges::none_of(draft.services(), [&](const auto& service) {
+           return std::ranges::any_of(service->spec.task->container.mounts, [&](const Mount& one) {
+             return one.source == copy.name &&
+                    binds_when_written({one.source, one.volume.labels, {}});
+           });
+         });
+}
+
+std::string omitted_text(const state::Tables& tables, const VolumeCopy& copy,
+                         const std::string& why) {
+  return "Not in the backup: " + copy.title() + " of " +
+         state::hostname_of(state::Draft(tables), copy) + "; " + why + ".";
 }
 
 std::string paragraph(const Console& console, const std::string& text) {

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "core/state/draft.h"
 #include "core/state/tables.h"
 #include "services/client/backup/backup_reader.h"
 #include "services/client/console/console.h"
@@ -19,8 +20,11 @@ std::string summary_text(const Console& console, const BackupReader& file,
 // One sentence about a part that is not sound.
 std::string incomplete_text(const ListedPart& listed);
 
-// The warning about a volume that has driver options.
-std::string skipped_volume_text(const Console& console, const Part& part);
+// Returns true if a user should learn that a backup lacks the copy.
+bool is_worth_listing(const state::Draft& draft, const VolumeCopy& copy);
+// One sentence about a copy that a backup leaves out on purpose.
+std::string omitted_text(const state::Tables& tables, const VolumeCopy& copy,
+                         const std::string& why);
 
 // Makes untrusted text printable, and wraps it if there is a terminal. Ends with a line feed.
 std::string paragraph(const Console& console, const std::string& text);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
@@ -133,6 +134,10 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
     const std::string id = VolumeCopyId::draw(random).to_string();
     if (copy && is_lost(endpoint, *copy))
       lost.push_back({&source, source.name, "", copy});
+    else if (source.name.starts_with('/'))
+      return precondition("directory " + source.name +
+                          " is not lost, and other programs may use it; get its files with "
+                          "`edgeswarm backup extract`, or add --as NAME");
     else if (copy)
       imports.push_back(
           {&source, set_aside_name(source.name, ".restored-", id), copy->node_id.to_string()});
@@ -160,7 +165,8 @@ Status run_import(const std::string& endpoint, const RestoreImport& planned) {
 Status replace_lost_copy(const Console& console, const std::string& endpoint,
                          const RestoreImport& planned) {
   ES_TRY(const schema::RestorePlan plan, plan_new_owner(endpoint, *planned.lost));
-  ES_CHECK(import_source(endpoint, *planned.source, planned.name, plan.node));
+  ES_TRY(const std::string note, import_source(endpoint, *planned.source, planned.name, plan.node));
+  if (!note.empty()) console.err(one_line(note) + ".\n");
   ES_CHECK(bind_imported(endpoint, planned.name, planned.lost->node_id, plan.node, true));
   console.err(one_line("Volume " + planned.name + " was lost on " + planned.lost->node +
                        ", and is now on " + plan.hostname) +
@@ -197,8 +203,27 @@ Status exchange_volumes(const Console& console, const std::string& endpoint,
 
 }  // namespace
 
-Status import_source(const std::string& endpoint, const RestoreSource& source,
-                     const std::string& name, const std::string& node) {
+std::string other_name_of(const Part& part, const SavedVolume& saved, const char* mark) {
+  std::string name = saved.name.substr(0, 200);
+  if (name.starts_with('/')) {
+    std::ranges::replace_if(name, [](char c) { return !is_alphanumeric(c); }, '-');
+    name.insert(0, "directory");
+  }
+  return name + mark + short_id(part.node.to_string());
+}
+
+std::optional<schema::DirectoryPlace> place_of(const state::Tables& tables, const Part& part,
+                                               const SavedVolume& saved) {
+  if (!saved.directory) return std::nullopt;
+  const auto node = tables.node(part.node);
+  const bool is_volume = !saved.name.starts_with('/');
+  return schema::DirectoryPlace{is_volume ? saved.options : Labels(), saved.directory->is_file,
+                                saved.directory->mount_point,
+                                other_name_of(part, saved, ".restored-"), node && node->manager};
+}
+
+Result<std::string> import_source(const std::string& endpoint, const RestoreSource& source,
+                                  const std::string& name, const std::string& node) {
   ES_TRY(const std::unique_ptr<layers::ByteSource> archive, source.open_archive());
   const bool creates = name == source.name;
   http::ClientRequest request;
@@ -209,11 +234,12 @@ Status import_source(const std::string& endpoint, const RestoreSource& source,
              {"copy-of", creates ? "" : source.name},
              {"labels",
               creates && !source.labels.empty() ? json::print(json::write(source.labels)) : ""},
-             {"record", creates ? json::print(json::write(source.record)) : ""}});
+             {"record", creates ? json::print(json::write(source.record)) : ""},
+             {"place", creates && source.place ? json::print(json::write(*source.place)) : ""}});
   layers::JoinedChunks chunks(*archive);
   request.upload = [&] { return chunks.next(); };
-  ES_CHECK(EngineClient(endpoint).request(std::move(request)));
-  return {};
+  ES_TRY(const http::Response response, EngineClient(endpoint).request(std::move(request)));
+  return text_at(json::parse(response.body).value_or(Json()), "/Note");
 }
 
 Status bind_imported(const std::string& endpoint, const std::string& name, NodeId from,

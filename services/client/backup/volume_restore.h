@@ -10,7 +10,9 @@
 #include "core/base/id.h"
 #include "core/model/copy_record.h"
 #include "core/model/meta.h"
+#include "core/state/tables.h"
 #include "platform/linux/layers/byte_source.h"
+#include "services/client/backup/part.h"
 #include "services/client/console/console.h"
 #include "services/client/console/exit_code.h"
 
@@ -27,7 +29,16 @@ struct RestoreSource {
   // Returns a tar archive. It is called at most once, after the previous archive was destroyed.
   std::function<Result<std::unique_ptr<layers::ByteSource>>()> open_archive;
   CopyRecord record = {};  // for a volume that must be created
+  std::optional<schema::DirectoryPlace> place =
+      {};  // for a host directory, and for such a volume with o=bind
 };
+
+// Returns nothing for an ordinary volume, and if the backup does not say where the files belong. `tables`
+// are those of the backup.
+std::optional<schema::DirectoryPlace> place_of(const state::Tables& tables, const Part& part,
+                                               const SavedVolume& saved);
+// Returns the name of a volume that has this data beside the original, such as "db.restored-4fjq8c1x".
+std::string other_name_of(const Part& part, const SavedVolume& saved, const char* mark);
 
 // Imports each archive beside its volume, and then has the cluster exchange all of them during one
 // stop of their tasks. A volume that no node has is created. The data goes only to `node`; if that is
@@ -44,8 +55,9 @@ Status begin_replacements(const std::string& endpoint, const std::vector<Restore
 
 // Imports the archive as volume `name` on `node`. With another name than its source's, the volume is set
 // aside as a copy of that one.
-Status import_source(const std::string& endpoint, const RestoreSource& source,
-                     const std::string& name, const std::string& node);
+// Returns what the node has to say about a directory that had files; otherwise an empty text.
+Result<std::string> import_source(const std::string& endpoint, const RestoreSource& source,
+                                  const std::string& name, const std::string& node);
 
 // Makes the volume that `to` has imported take the place of that on `from`. Errors: see
 // orchestrator::RestoreVolume.

@@ -196,9 +196,9 @@ static Status pack_stack(const Console& console, const std::string& name,
   ES_TRY(compose::Project project,
          compose::load_project(options.files.at(name), name, options.env_files));
   const PrivateValues private_values(project, options.env_files);
-  ES_TRY(const auto objects,
-         plan_with_warnings(console, project,
-                            {options.replaces_files, os::read_small_file(key_file).value_or("")}));
+  BindOptions binds = options.binds;
+  binds.signing_key = os::read_small_file(key_file).value_or("");
+  ES_TRY(const auto objects, plan_with_warnings(console, project, binds));
   for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
   if (!options.is_sealed && !options.has_public_values)
     ES_CHECK(private_values.check_public(objects, options.builds));

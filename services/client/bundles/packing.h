@@ -7,6 +7,7 @@
 #include "services/client/compose/stack.h"
 #include "services/client/console/console.h"
 #include "services/client/engine/archive_contents.h"
+#include "services/client/stack/bind_sources.h"
 #include "services/shared/bundle/manifest.h"
 
 namespace es::client::bundles {
@@ -44,7 +45,7 @@ struct StackOptions {
   std::vector<std::string> platforms;       // for which `builds` builds; empty: linux/arm64
   const SharedDirectory* shared = nullptr;  // for the images; null: they are in the bundle
   bool builds = false;
-  bool replaces_files = false;
+  BindOptions binds;
   bool is_sealed = false;  // The caller will seal the stacks, so they may have secrets and logins.
   bool with_registry_auth = false;
   bool has_public_values = false;  // The user says that no variable is secret; see PrivateValues.

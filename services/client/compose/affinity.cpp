@@ -128,6 +128,7 @@ Status apply_affinity(Project& project, std::vector<StackObject>& services) {
   for (StackObject& one : services) {
     const std::vector<std::string> data = node_local_data(one.spec);
     if (data.empty()) continue;
+    if (spreads && !project.follows_swarm()) one.spec[schema::kSpreadsMember] = true;
     if (runs_on_each_node(one.spec)) {
       note_separate_copies(project, one, data);
     } else if (replica_count(one.spec) < 2 ||

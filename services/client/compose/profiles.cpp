@@ -24,6 +24,7 @@ Status apply_profiles(Project& project) {
       if (!is_enabled) {
         project.warnings.push_back(
             service.diagnostic("not deployed without --profile " + profiles.children[0].text));
+        project.inactive_services.push_back(project.name + "_" + service.key);
         continue;
       }
       service.erase("profiles");

@@ -118,6 +118,7 @@ Result<std::vector<ProjectFile>> open_project(const std::vector<std::string>& pa
     return os::os_error("cannot find the working directory");
   project.directory = here;
   project.directory = project.absolute(paths.front() + "/..");
+  project.is_from_standard_input = paths.front() == "-";
   for (char** one = environ; *one != nullptr; ++one)
     project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
   ES_CHECK(project.add_variables(env_files));

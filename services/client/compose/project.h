@@ -18,6 +18,8 @@ struct Project {
   std::vector<std::string> notes = {};  // what a deploy tells about its decisions
   std::string in_place_node = {};       // the ID of the node that has `directory`, with --in-place
   bool is_named_by_directory = false;   // no argument, variable or key has given the name
+  bool is_from_standard_input = false;  // then `directory` may have nothing to do with the project
+  std::vector<std::string> inactive_services = {};  // of the profiles that are not enabled
 
   // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
   // mappings and other lists. `file` is its name in messages. Errors: kInvalid.

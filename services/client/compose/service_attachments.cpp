@@ -1,10 +1,12 @@
 // ServiceBuilder: ports, networks, secrets, configs and volumes.
 
+#include <sys/stat.h>
 #include <cstdio>
 #include <cstdlib>
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/host_path.h"
 #include "core/model/static_address.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"
@@ -196,16 +198,29 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
   for (Json& mount : container()["Mounts"]) {
     if (mount["Target"] != target) continue;
-    if (!is_relative || !project_.in_place_node.empty())
+    const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
+    const bool propagates = !propagation.empty() && !propagation.ends_with("private");
+    const bool travels = is_relative || (!propagates && is_in_project(text_at(mount, "/Source")));
+    if (!travels || !project_.in_place_node.empty())
       return !must_exist && (is_created || is_relative || !project_.follows_swarm())
                  ? allow_creation(value, mount)
                  : Status();
-    const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
-    if (!propagation.empty() && !propagation.ends_with("private"))
-      return value.make_error("mount propagation needs an absolute path of the node");
+    if (propagates) return value.make_error("mount propagation needs an absolute path of the node");
+    mount["Source"] = project_.absolute(source);
     mount[kRelativeMember] = true;
   }
   return {};
+}
+
+// `${PWD}/data` means `./data`, and the boards do not have the directory of a laptop. Sockets and devices
+// cannot travel, so they stay paths of the node.
+bool ServiceBuilder::is_in_project(const std::string& source) const {
+  struct stat info{};
+  const bool is_special =
+      stat(source.c_str(), &info) == 0 && !S_ISDIR(info.st_mode) && !S_ISREG(info.st_mode);
+  return !project_.is_from_standard_input && project_.directory.size() > 1 && !is_special &&
+         source.find("{{") == source.npos && service_["labels"].find(kBindsLabel) == nullptr &&
+         is_within(normalized_path(source), project_.directory);
 }
 
 // An empty directory in the place of a file, or of a part of the system, would only hide the fault.

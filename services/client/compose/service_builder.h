@@ -48,6 +48,7 @@ class ServiceBuilder {
   void sort_lists();
   // With --in-place, returns true if the host's paths, devices and network mean those of that node.
   bool stays_in_place() const;
+  bool is_in_project(const std::string& source) const;
   Json& container();
   Status set(std::string_view flag, const std::string& text, const Value& from);
 

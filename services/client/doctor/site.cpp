@@ -60,9 +60,7 @@ void check_site_backup(Report& report, const schema::Overview& overview) {
   std::vector<std::string> left_out;
   for (const schema::VolumeOverview& volume : overview.volumes) {
     if (volume.state != CopyState::kBound || volume.is_in_backup || !backup) continue;
-    const bool is_saved =
-        !volume.has_options || (backup->has_bind_volumes && !volume.name.starts_with('/'));
-    (is_saved ? too_new : left_out).push_back(title_of(volume));
+    (volume.not_saved ? left_out : too_new).push_back(title_of(volume));
   }
   const std::string error =
       !backup           ? "none is scheduled; see `edgeswarm backup schedule --help`"
@@ -73,8 +71,7 @@ void check_site_backup(Report& report, const schema::Overview& overview) {
           : "the last one lacks " + joined_with(too_new, ", ") + "; run `edgeswarm backup run`";
   const std::string place = !backup ? "" : "to " + backup->directory + " on " + backup->node;
   if (!error.empty() || left_out.empty()) return report.add_result("backup", error, place);
-  report.add_note("backup", place + ", but without " + joined_with(left_out, ", ") +
-                                "; --bind-volumes adds volumes with o=bind, but no host directory");
+  report.add_note("backup", place + ", but without " + joined_with(left_out, ", "));
 }
 
 std::string lost_data_text(const schema::Overview& overview, const schema::VolumeOverview& volume) {
@@ -104,7 +101,7 @@ void describe_loss(Report& report, const schema::Overview& overview,
       commands.push_back("`edgeswarm volume update --failover 30s " + volume.name + "`");
   }
   for (const std::string& service : loss.with_anonymous_volumes)
-    effects.push_back("the anonymous volumes of " + service + " are lost");
+    effects.push_back(service + " starts elsewhere with empty anonymous volumes");
   std::string text =
       "if " + loss.node + " dies, " +
       (effects.empty() ? "no service stops, and no data is lost" : joined_with(effects, "; ")) +

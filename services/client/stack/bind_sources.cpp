@@ -158,6 +158,9 @@ void add_bind_sources(compose::Project& project, std::vector<compose::StackObjec
     }
     // A checkout often has an empty ./data, which is not meant to replace the database.
     if (options.replaces_files && !text_at(spec, "/Files").empty()) spec["Replaces"] = true;
+    if (options.on_conflict != ConflictChoice::kNone)
+      spec["OnConflict"] = std::string(to_string(options.on_conflict));
+    if (options.is_forced) spec["Forced"] = true;
     if (const Status checked = check_for_secrets(name, spec, options, project.warnings);
         !checked.ok())
       spec["Error"] = checked.error().message;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/model/config_archive.h"
 #include "services/client/compose/stack.h"
 
 namespace es::client {
@@ -21,17 +22,14 @@ namespace es::client {
 //   Owner    UID, GID and Mode of a plain file
 //   Archive  with Owner: base64 of the archive of that file
 //   Image    instead of Data, if it is large: the name of its image (file_image.h)
-//   Replaces true with kReplaceFilesFlag
+//   Replaces true with --replace-files
+//   OnConflict, Forced  see BindOptions; only if they are set
 //   Error    instead of Data: why it cannot travel, with the remedy
 constexpr const char* kBindKind = "bind";
 constexpr const char* kBindAsFile = "file";
 constexpr const char* kBindAsDirectory = "directory";
 constexpr const char* kBindAsVolume = "volume";
 constexpr const char* kBindAsFileVolume = "file-volume";
-
-constexpr const char* kReplaceFilesFlag = "--replace-files";
-constexpr const char* kReplaceFilesHelp =
-    "Replace the relative bind mounts as a whole, and set what containers have written aside";
 
 // Must stay below the daemon's limit for a config.
 constexpr size_t kBindPartBytes = 1'000'000;
@@ -41,6 +39,8 @@ std::string path_below(const std::string& directory, const std::string& path);
 
 struct BindOptions {
   bool replaces_files = false;
+  ConflictChoice on_conflict = ConflictChoice::kNone;
+  bool is_forced = false;        // A mount may get this source in the place of one with data.
   std::string signing_key = {};  // the text of one that may lack kSigningKeyMark
 };
 

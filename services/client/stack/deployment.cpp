@@ -117,8 +117,8 @@ Result<Submission> submit_release(const Console& console, EngineClient& engine,
                                   const std::string& endpoint, schema::ReleaseRequest request) {
   std::vector<Merge> merges;
   for (auto& [stack, objects] : request.stacks)
-    ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack,
-                           request.prunes, objects, merges));
+    ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, request,
+                           objects, merges));
   for (std::vector<std::string> missing;;) {
     ES_TRY(schema::ReleaseResponse response,
            post_release(console, engine, "/edgeswarm/v1/releases",

@@ -1,7 +1,9 @@
 #include "services/client/stack/merge_preview.h"
 
+#include <algorithm>
 #include "core/base/base64.h"
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "platform/linux/layers/file_list.h"
 #include "services/client/console/document.h"
 #include "services/client/stack/bind_sources.h"
@@ -59,7 +61,12 @@ Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engin
   return copies;
 }
 
-void describe_merge(const Console& console, EngineClient& engine, Merge& merge) {
+bool may_be_written(EngineClient& engine, const schema::VolumeOverview& copy) {
+  const auto preview = ask_node(engine, copy, Json::object());
+  return preview.ok() ? !preview->is_unwritten : copy.state != CopyState::kExempt;
+}
+
+Status describe_merge(const Console& console, EngineClient& engine, Merge& merge) {
   const std::string& name = merge.source.name;
   const auto warn = [&](const std::string& text) {
     if (merge.warnings.insert(text).second) console.warn("WARNING: " + one_line(text) + "\n");
@@ -71,19 +78,42 @@ void describe_merge(const Console& console, EngineClient& engine, Merge& merge) 
            preview.error().message + "); what a container has changed stays");
       continue;
     }
-    if (!merge.is_described) print_counts(console, name, copy.node, *preview);
+    const auto conflicts = static_cast<size_t>(
+        std::clamp<int64_t>(preview->conflict_count, 0, std::ssize(preview->left_out)));
+    const std::string choice = text_at(merge.source.spec, "/OnConflict");
+    std::vector<std::string> paths;
+    paths.reserve(preview->left_out.size());
     for (const std::string& path : preview->left_out)
-      warn(name + (path == layers::kSingleFilePath ? "" : path) +
-           " is not deployed, because a container on " + copy.node +
+      paths.push_back(name + (path == layers::kSingleFilePath ? "" : path));
+    const int64_t unnamed = preview->conflict_count - static_cast<int64_t>(conflicts);
+    const std::string conflicting =
+        joined_with({paths.begin(), paths.begin() + static_cast<ptrdiff_t>(conflicts)}, ", ") +
+        (unnamed > 0 ? " and " + files_text(unnamed) + " more" : "");
+    if (conflicts > 0 && choice.empty())
+      return conflict(
+          merge.source.location + "both the project and a container on " + copy.node +
+          " have changed " + conflicting +
+          "; `--on-conflict project` sets the container's version aside, and `--on-conflict "
+          "board` keeps it; `edgeswarm cp` fetches it");
+    if (!merge.is_described) print_counts(console, name, copy.node, *preview);
+    if (!merge.is_described && conflicts > 0)
+      console.out("  " +
+                  one_line(choice == "board" ? "keeps the container's version of " + conflicting
+                                             : "sets the container's version of " + conflicting +
+                                                   " aside in " + preview->replaced_directory) +
+                  "\n");
+    for (size_t i = conflicts; i < paths.size(); ++i)
+      warn(paths[i] + " is not deployed, because a container on " + copy.node +
            " has changed it, or data beside it");
-    if (const int64_t more = preview->left_out_count - std::ssize(preview->left_out); more > 0)
+    if (const int64_t more = preview->left_out_count - std::ssize(paths) - unnamed; more > 0)
       warn("the same holds for " + files_text(more) + " more");
-    if (preview->left_out_count > 0)
+    if (preview->left_out_count > preview->conflict_count)
       warn(
           "`edgeswarm cp` replaces one file; --replace-files would set the data of all relative "
           "paths aside");
   }
   merge.is_described = true;
+  return {};
 }
 
 }  // namespace es::client

@@ -27,7 +27,11 @@ struct Merge {
 
 // Prints which files arrive in the copies of the volume, and which do not. The node decides only
 // after the old task has closed its files, so call this again after the release. It then prints only
-// what is new. A node that does not answer causes a warning.
-void describe_merge(const Console& console, EngineClient& engine, Merge& merge);
+// what is new. A node that does not answer causes a warning. Errors: kConflict if a container has changed
+// a file that the project has changed, too, and the user has not chosen a version.
+Status describe_merge(const Console& console, EngineClient& engine, Merge& merge);
+
+// Returns false only if the node of the copy confirms that no container has written to it.
+bool may_be_written(EngineClient& engine, const schema::VolumeOverview& copy);
 
 }  // namespace es::client

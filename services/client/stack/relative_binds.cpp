@@ -6,8 +6,10 @@
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "core/model/config_archive.h"
 #include "core/model/mount.h"
+#include "core/model/task_settings.h"
 #include "core/model/volume.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/client/console/document.h"
@@ -29,11 +31,11 @@ using compose::StackObject;
 
 constexpr const char* kServiceMounts = "/TaskTemplate/ContainerSpec/Mounts";
 constexpr size_t kMaxBindTextBytes = 48;  // the name of a config has at most 64
+constexpr size_t kHashDigits = 8;
 
 // Names the volume of a path, and its configs: "home_mosquitto-data-5f1c09ab". The hash separates
 // paths that look alike.
 std::string bind_object_name(const std::string& stack, const std::string& relative_path) {
-  constexpr size_t kHashDigits = 8;
   std::string text = stack + "_";
   for (const char c : relative_path) {
     if (is_alphanumeric(c))
@@ -45,6 +47,14 @@ std::string bind_object_name(const std::string& stack, const std::string& relati
   if (is_alphanumeric(text.back())) text += '-';
   const std::string digest = layers::digest_of(stack + "/" + relative_path);
   return text + digest.substr(digest.size() - kHashDigits);
+}
+
+// Returns true if the name has the form of those that RelativeBind::volume_name() returns.
+bool is_bind_volume_name(const std::string& stack, std::string_view name) {
+  if (name.ends_with("-file")) name.remove_suffix(5);
+  if (name.size() <= kHashDigits || !name.starts_with((stack + "_").substr(0, kMaxBindTextBytes)))
+    return false;
+  return name.find_last_not_of("0123456789abcdef") + 1 + kHashDigits == name.size();
 }
 
 bool has_mount_of(const Json& spec, const std::string& source) {
@@ -59,6 +69,7 @@ struct Delivery {
   size_t part_count = 0;
   std::string image = {};  // its name, and once it is loaded, its digest
   uint64_t serial = 0;     // see ArchiveTarget
+  ConflictChoice on_conflict = ConflictChoice::kNone;
   // Of the deployed parts. After a rollback, their names belong to later versions.
   std::vector<std::string> config_ids = {};
 };
@@ -88,10 +99,10 @@ struct RelativeBind {
 class BindResolver {
  public:
   BindResolver(const Console& console, EngineClient& engine, const std::string& stack,
-               std::vector<Merge>& merges)
-      : console_(console), engine_(engine), stack_(stack), merges_(merges) {}
+               const schema::ReleaseRequest& request, std::vector<Merge>& merges)
+      : console_(console), engine_(engine), stack_(stack), request_(request), merges_(merges) {}
 
-  Status run(const std::string& endpoint, bool prunes, std::vector<StackObject>& objects) {
+  Status run(const std::string& endpoint, std::vector<StackObject>& objects) {
     for (const StackObject& one : objects) {
       if (one.kind != kBindKind) continue;
       const std::string use = text_at(one.spec, "/Use");
@@ -104,9 +115,10 @@ class BindResolver {
     std::vector<StackObject> resolved;
     for (RelativeBind& bind : binds_) {  // a directory comes before all that is in it
       ES_CHECK(decide(bind, objects));
+      ES_CHECK(check_hides_no_data(bind, objects));
       console_.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
       if (!bind.is_kept) ES_CHECK(plan_delivery(bind, resolved));
-      if (!prunes) ES_CHECK(check_orphans(bind, objects));
+      ES_CHECK(check_orphans(bind, objects));
     }
     for (RelativeBind& bind : binds_) {
       if (const Status loaded = load_image(endpoint, bind); !loaded.ok())
@@ -161,13 +173,15 @@ class BindResolver {
                                          .value_or(ArchiveTarget{found.use, {}});
         found.use = target.use;
         found.serial = target.serial;
+        found.on_conflict = target.on_conflict;
         found.config_ids.push_back(text_at(config, "/ConfigID"));
         ++found.part_count;
       }
       for (const Json& label : value_at(spec, "/TaskTemplate/ContainerSpec/Labels")) {
         const std::optional<FileImage> image = parse_file_image(text_of(label));
         if (image && image->reference.starts_with(file_image_repository(stack_, bind.source.name)))
-          found = {image->target.use, 0, image->reference, image->target.serial};
+          found = {image->target.use, 0, image->reference, image->target.serial,
+                   image->target.on_conflict};
       }
       return found;
     }
@@ -209,6 +223,50 @@ class BindResolver {
     return {};
   }
 
+  // Returns an error if the deployed mount has data that its container would no longer find at `bind`.
+  Status check_predecessor(const RelativeBind& bind, const StackObject& service,
+                           const Json& old) const {
+    const std::string source = text_at(old, "/Source");
+    const std::string refusal = service.location + bind.source.name +
+                                " would start without the data that " + service.name + " has at " +
+                                text_at(old, "/Target");
+    const char* const insist = "; to start without it, add --force";
+    // Another checkout has the same project under another absolute path.
+    if (text_at(old, "/Type") == "bind" && !flag_at(old, "/ReadOnly") && source != bind.path &&
+        bind.source.name.starts_with("./") && source.ends_with(bind.source.name.substr(1)))
+      return precondition(refusal + "; to keep it, bind " + source + insist);
+    if (!is_bind_volume_name(stack_, source) || source == bind.volume_name()) return {};
+    for (const schema::VolumeOverview& copy : copies_) {
+      if (copy.name != source || !may_be_written(engine_, copy)) continue;
+      return precondition(refusal +
+                          "; to keep it, bind the old path again, or run `edgeswarm stack stop " +
+                          stack_ + "`, and then `edgeswarm volume export " + source +
+                          " - | edgeswarm volume import --node " + copy.node + " " +
+                          bind.volume_name() + " -`" + insist);
+    }
+    return {};
+  }
+
+  // A volume that no deploy has made has data that the user has imported for this purpose.
+  Status check_hides_no_data(const RelativeBind& bind,
+                             const std::vector<StackObject>& objects) const {
+    if (flag_at(bind.source.spec, "/Forced") || bind.is_kept ||
+        std::ranges::count(bind.copies, CopyState::kUnbound, &schema::VolumeOverview::state) > 0)
+      return {};
+    for (const StackObject& service : objects) {
+      for (const Json& mount : value_at(service.spec, kServiceMounts)) {
+        if (!mount.contains(compose::kRelativeMember) || text_at(mount, "/Source") != bind.path)
+          continue;
+        for (const Json& old : value_at(deployed_spec(service.name), kServiceMounts)) {
+          if (normalized_path(text_at(old, "/Target")) ==
+              normalized_path(text_at(mount, "/Target")))
+            ES_CHECK(check_predecessor(bind, service, old));
+        }
+      }
+    }
+    return {};
+  }
+
   // Returns the archive in the configs of the deployed service; empty if there is none.
   Result<std::string> deployed_data(const RelativeBind& bind) {
     if (!bind.deployed || bind.deployed->config_ids.empty()) return std::string();
@@ -240,12 +298,19 @@ class BindResolver {
     }
     if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
     bind.delivery.image = text_at(spec, "/Image");
-    if (bind.is_volume && !replaces && bind.deployed &&
+    ConflictChoice choice = ConflictChoice::kNone;
+    static_cast<void>(from_string(text_at(spec, "/OnConflict"), choice));
+    const bool can_ask = !request_.origin.bundle;
+    const bool merges_again =
+        (can_ask || choice != ConflictChoice::kNone) &&
+        std::ranges::any_of(bind.copies, [](const auto& one) { return one.conflict.has_value(); });
+    if (bind.is_volume && !replaces && bind.deployed && !merges_again &&
         (bind.delivery.image.empty()
              ? old_data == bind.data()
              : bind.deployed->image.starts_with(bind.delivery.image + "@"))) {
       bind.delivery.use = bind.deployed->use;
       bind.delivery.serial = bind.deployed->serial;
+      bind.delivery.on_conflict = bind.deployed->on_conflict;
     } else if (bind.is_volume) {
       if (replaces && writers_[bind.volume_name()] > 1)
         return precondition(
@@ -257,9 +322,14 @@ class BindResolver {
       bind.delivery.serial =
           std::max(bind.deployed.value_or(Delivery()).serial + 1,
                    static_cast<uint64_t>(console_.now().ns / milliseconds(1).ns));
-      if (!replaces)
-        describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
-      else if (!bind.copies.empty())
+      bind.delivery.on_conflict = choice;
+      const Status merged =
+          replaces
+              ? Status()
+              : describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
+      if (!merged.ok() && can_ask) return merged;
+      if (!merged.ok()) console_.warn("WARNING: " + one_line(merged.error().message) + "\n");
+      if (replaces && !bind.copies.empty())
         console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
                      std::to_string(bind.delivery.serial) +
                      "; `volume restore --from-volume` brings it back\n");
@@ -272,12 +342,13 @@ class BindResolver {
   Status check_orphans(const RelativeBind& bind, const std::vector<StackObject>& objects) const {
     if (!bind.deployed || bind.deployed->serial == bind.delivery.serial) return {};
     for (const auto& [name, spec] : deployed_.items()) {
-      if (has_mount_of(spec, bind.volume_name()) &&
+      const bool is_pruned = request_.prunes && std::ranges::count(request_.spared, name) == 0;
+      if (has_mount_of(spec, bind.volume_name()) && !is_pruned &&
           std::ranges::count(objects, name, &StackObject::name) == 0 &&
           !value_at(spec, "/TaskTemplate/ContainerSpec/Labels").contains(kOneOffLabel))
-        return precondition(bind.source.location + "service " + name + " binds " +
-                            bind.source.name +
-                            ", too, but is not in this deploy; enable its profile, or add --prune");
+        return precondition(
+            bind.source.location + "service " + name + " binds " + bind.source.name +
+            ", too, but is not in this deploy; enable its profile, or remove the service");
     }
     return {};
   }
@@ -323,10 +394,27 @@ class BindResolver {
     return mount;
   }
 
+  // The label that lets its node create the directory stays, too, so that the task is not restarted.
+  void keep_bind_mount(const RelativeBind& bind, Json mount, Json& spec) const {
+    container(spec)["Mounts"].push_back(std::move(mount));
+    const std::string created = text_of(json::member(
+        value_at(deployed_spec(text_at(spec, "/Name")), "/TaskTemplate/ContainerSpec/Labels"),
+        kCreateHostPathsLabel));
+    if (std::ranges::count(split_nonempty(created, ','), bind.path) == 0) return;
+    Json& label = container(spec)["Labels"][kCreateHostPathsLabel];
+    std::string paths = created;
+    const std::string wanted = text_of(label);
+    for (const std::string_view path : split_nonempty(wanted, ',')) {
+      if (std::ranges::count(split_nonempty(created, ','), path) == 0)
+        paths.append(",").append(path);
+    }
+    label = paths;
+  }
+
   // `mount`: the bind mount that it replaces.
   void attach(const RelativeBind& bind, Json mount, Json& spec) const {
     const std::string target = normalized_path(text_at(mount, "/Target"));
-    if (bind.is_kept) return container(spec)["Mounts"].push_back(std::move(mount));
+    if (bind.is_kept) return keep_bind_mount(bind, std::move(mount), spec);
     if (bind.is_volume) {
       Json volume = volume_mount(bind.volume_name(), target, flag_at(mount, "/ReadOnly"));
       if (bind.is_file)
@@ -336,7 +424,8 @@ class BindResolver {
         volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
       container(spec)["Mounts"].push_back(std::move(volume));
     }
-    const ArchiveTarget archive{bind.delivery.use, target, bind.delivery.serial};
+    const ArchiveTarget archive{bind.delivery.use, target, bind.delivery.serial,
+                                bind.delivery.on_conflict};
     if (!bind.delivery.image.empty()) {
       Json& labels = container(spec)["Labels"];
       size_t index = 0;
@@ -421,6 +510,7 @@ class BindResolver {
   const Console& console_;
   EngineClient& engine_;
   const std::string& stack_;
+  const schema::ReleaseRequest& request_;
   std::vector<Merge>& merges_;
   std::vector<RelativeBind> binds_;  // by path
   Json deployed_ = Json::object();   // the specifications of the stack's services, by name
@@ -433,9 +523,9 @@ class BindResolver {
 }  // namespace
 
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, bool prunes, std::vector<StackObject>& objects,
-                     std::vector<Merge>& merges) {
-  return BindResolver(console, engine, stack, merges).run(endpoint, prunes, objects);
+                     const std::string& stack, const schema::ReleaseRequest& request,
+                     std::vector<StackObject>& objects, std::vector<Merge>& merges) {
+  return BindResolver(console, engine, stack, request, merges).run(endpoint, objects);
 }
 
 }  // namespace es::client

@@ -15,9 +15,10 @@ namespace es::client {
 // Prints what each path has become. It changes nothing in the cluster, but loads the images of large
 // paths at `endpoint`, unless that is empty. Appends to `merges`.
 // Errors: kInvalid if a path is needed and cannot travel;
-// kPrecondition if a new volume would hide data; those of the daemon.
+// kPrecondition if a new volume would hide data; those of describe_merge(), unless `request` is from a
+// bundle, whose sender cannot be asked; those of the daemon.
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, bool prunes,
+                     const std::string& stack, const schema::ReleaseRequest& request,
                      std::vector<compose::StackObject>& objects, std::vector<Merge>& merges);
 
 }  // namespace es::client

@@ -166,6 +166,8 @@ class TaskBackend {
   // Each has only its listed_addresses(). The `host_ports` of one with a container name also have
   // the ports that its service publishes on all nodes.
   virtual std::vector<Task> local_tasks() const = 0;
+  // See wire::VolumeAssignments::named. Nothing if this node is in a cluster, and no leader has sent it.
+  virtual std::optional<Labels> named_volumes() const = 0;
   // Returns the status that this node has observed since it started, for one of its own tasks.
   virtual std::optional<TaskStatus> observed_status(TaskId task) const = 0;
   // Null if the container of this node's task has no health check. Do not keep the pointer.

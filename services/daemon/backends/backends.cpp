@@ -112,6 +112,12 @@ std::vector<Network> LocalTasks::local_networks() const {
   return networks;
 }
 
+std::optional<Labels> LocalTasks::named_volumes() const {
+  if (!node_.member.get()) return Labels();
+  const auto& assignments = node_.member.get()->node().agent().volumes().assignments();
+  return assignments ? std::optional(assignments->named) : std::nullopt;
+}
+
 std::vector<Task> LocalTasks::local_tasks() const {
   std::vector<Task> tasks;
   const runtime::ContainerRuntime* const runtime = node_.containers.runtime();

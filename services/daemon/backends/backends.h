@@ -60,6 +60,7 @@ class LocalTasks final : public api::TaskBackend {
   explicit LocalTasks(const Resources& resources) : node_(resources) {}
 
   std::vector<Task> local_tasks() const override;
+  std::optional<Labels> named_volumes() const override;
   std::optional<TaskStatus> observed_status(TaskId task) const override;
   const Health* health_of(TaskId task) const override;
   std::vector<Network> local_networks() const override;

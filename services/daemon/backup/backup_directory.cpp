@@ -162,6 +162,8 @@ Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status
                                                  "the differences keep growing; use a larger one"};
 }
 
+uint64_t BackupDirectory::room_bytes() const { return os::disk_space(file_.get()).spare_bytes(); }
+
 Status BackupDirectory::append(std::string_view bytes) {
   is_synced_ = false;
   // Volumes or the system may be on this disk, too, so a backup never makes it low.
@@ -241,7 +243,10 @@ Result<std::string> BackupDirectory::keep(const wire::BackupKeep& request) {
   base_ = {};  // a file system in user space would only hide a file that is still open
   const BackupFile file{files.empty() ? 1 : files.back().number + 1,
                         compact_time(destination_.started_at),
-                        request.is_differential ? base_number_ : 0, request.gaps};
+                        request.is_differential ? base_number_ : 0,
+                        request.gaps,
+                        0,
+                        destination_.is_manual};
   ES_CHECK(rename_to(prefix_ + file.name()));
   const uint32_t count = destination_.spec.keep;
   ES_CHECK(remove_expired(request.gaps == 0 ? count : UINT32_MAX, count));

@@ -36,6 +36,8 @@ class BackupDirectory {
   // Chooses the base, and reads all of it from the disk. It calls `on_progress` every few seconds
   // meanwhile. Errors: also those of `on_progress`.
   Result<wire::BackupOffer> check_base(const std::function<Status()>& on_progress);
+  // Returns how much append() takes. Pre: create() has succeeded.
+  uint64_t room_bytes() const;
   // Errors: also kLimit if the disk would have too little space left.
   Status append(std::string_view bytes);
   // Returns the file at that offset. The new one is made durable first, and is read from the disk, not

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/identity/node_validation.h"
+#include "core/model/feature_level.h"
 #include "core/wire/backup_stream.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/file.h"
@@ -106,7 +107,7 @@ void BackupRunner::start(const BackupSchedule& due) {
   revision_ = due.revision;
   outcome_.reset();
   const wire::BackupOrder order{due.spec, due.passphrase, config::socket_in(node_.settings.run_dir),
-                                node_.settings.data_dir};
+                                node_.settings.data_dir, due.takes_large_directories};
   job_ = jobs_.start<BackupRun>(
       [order](const loop::Job& job) { return run_backup_process(order, job.cancellation()); },
       [this, began = node_.loop.now()](Result<BackupRun> run) {
@@ -121,6 +122,12 @@ void BackupRunner::end(Result<BackupRun> run, Duration duration) {
   // These may have come from a worker.
   identity::sanitize_text(outcome_->file);
   identity::sanitize_text(outcome_->error);
+  if (const auto cluster = node_.member.cluster_row();
+      cluster && cluster->feature_level < kAllDataLevel) {
+    if (outcome_->error.empty()) outcome_->error = outcome_->left_out;
+    outcome_->left_out = outcome_->undecided = {};
+    outcome_->directories.clear();
+  }
   if (outcome_->error.empty())
     log_.info("backup verified", {{"file", outcome_->file}, {"duration", duration}});
   else

@@ -1,9 +1,11 @@
-// `volume export`, `volume import`, `volume rm` for another node, and the preview of a deploy's merge.
+// `volume export`, `volume import`, `volume rm` for another node, the size of a directory, and the preview
+// of a deploy's merge.
 // A manager passes a request for another node on to that one.
 
 #include <algorithm>
 
 #include <sys/stat.h>
+#include "core/model/host_path.h"
 #include "core/model/label_registry.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
@@ -19,9 +21,11 @@
 #include "services/daemon/container_api/container_api.h"
 #include "services/daemon/container_api/forwarded_request.h"
 #include "services/daemon/container_api/volume_sources.h"
+#include "services/shared/json/lenient.h"
 #include "services/shared/json/read.h"
 #include "services/shared/json/write.h"
 #include "services/shared/schema/stack.h"
+#include "services/shared/schema/volume_copy.h"
 
 namespace es::daemon::container_api {
 
@@ -40,7 +44,7 @@ struct Transfer {
   Status forward(ForwardedRequest& request, const api::Call& call, const std::string& more,
                  layers::ByteSource* body) const {
     return request.send(call, node, wire::VolumeAccess{volume}, body != nullptr ? "PUT" : "GET",
-                        "/edgeswarm/v1/volumes/" + volume +
+                        "/edgeswarm/v1/volumes/" + http::percent_encode(volume) +
                             (body != nullptr ? "/import" : "/export") +
                             "?node=" + node.to_string() + more,
                         body);
@@ -87,10 +91,11 @@ Result<std::string> default_node(const api::Call& call, NodeId self, bool is_imp
   return invalid("volume " + call.argument(0) + " is on " + names + "; choose one with --node");
 }
 
-Result<Transfer> plan_transfer(const CallPtr& call, bool is_import) {
+// `takes_paths`: the name may also be that of a host directory.
+Result<Transfer> plan_transfer(const CallPtr& call, bool is_import, bool takes_paths = false) {
   ES_CHECK(check_job_limit(context_of(call)));
   Transfer transfer{call->argument(0)};
-  ES_CHECK(check_volume_name(transfer.volume));
+  ES_CHECK(takes_paths ? check_data_name(transfer.volume) : check_volume_name(transfer.volume));
   const api::LocalStatus self = call->membership.status();
   std::string node(call->query("node"));
   if (node.empty()) {
@@ -251,16 +256,20 @@ void export_volume(const CallPtr& call) {
   call->responder.on_gone([&jobs, id] { jobs.cancel(id); });
 }
 
-Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
-                    Volume volume, layers::ByteSource& archive) {
-  const Result<Volume> existing = find_volume(job, call, transfer.volume);
+Status check_name_is_free(const loop::Job& job, const CallPtr& call, const std::string& name) {
+  const Result<Volume> existing = find_volume(job, call, name);
   if (existing.ok())
-    return conflict("volume " + transfer.volume +
-                    " already exists; choose another name, or remove it first");
-  if (existing.error().code != Errc::kNotFound) return existing.error();
+    return conflict("volume " + name + " already exists; choose another name, or remove it first");
+  return existing.error().code == Errc::kNotFound ? Status() : existing.error();
+}
+
+// Without an archive, the volume gets no files.
+Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                    Volume volume, layers::ByteSource* archive) {
+  ES_CHECK(check_name_is_free(job, call, volume.name));
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir root, scratch.create_data());
-  ES_CHECK(mirrors::unpack_volume(archive, root));
+  if (archive != nullptr) ES_CHECK(mirrors::unpack_volume(*archive, root));
   ES_CHECK(os::write_file_atomically(scratch.path + volumes::kSerialFile,
                                      std::to_string(os::wall_now().ns / milliseconds(1).ns), 0600));
   const std::string record = scratch.path + "/_data/" + mirrors::kMergeRecordMember;
@@ -273,6 +282,62 @@ Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& t
     if (runtime == nullptr) return done(no_runtime());
     runtime->volumes().move_in(transfer.directory, volume, std::move(done));
   });
+}
+
+// Returns what has happened to the data if the directory has files, which stay; otherwise an empty text.
+Result<std::string> import_directory(const loop::Job& job, const CallPtr& call,
+                                     const Transfer& transfer, Volume volume,
+                                     const schema::DirectoryPlace& place,
+                                     layers::ByteSource& archive) {
+  const bool is_volume = !volume.name.starts_with('/');
+  volume.options = place.options;
+  if (is_volume) ES_CHECK(check_name_is_free(job, call, volume.name));
+  const std::string path = is_volume ? normalized_path(volume.option("device")) : volume.name;
+  if (is_system_path(path)) return invalid("no backup has " + path);
+  ES_TRY(const bool is_restored,
+         mirrors::restore_host_data(path, place.is_file, place.mount_point, archive));
+  std::string note;
+  if (!is_restored) {
+    const Volume copy{place.beside, {}, {}, {}, SetAside{SetAsideReason::kRestored, path}};
+    const Status imported = import_local(job, call, transfer, copy, &archive);
+    ES_CHECK(layers::skip_all(archive));
+    note = path + " has files, which stay; " +
+           (imported.ok() || imported.error().code == Errc::kConflict
+                ? "the backup's copy is volume " + place.beside
+                : "`edgeswarm backup extract` gets the backup's copy, which is not imported: " +
+                      imported.error().message);
+  }
+  if (is_volume) ES_CHECK(import_local(job, call, transfer, volume, nullptr));
+  return note;
+}
+
+// A worker can report a volume with any device, and must not choose where a manager gets its files.
+Status check_device_is_trusted(const api::Call& call, const Transfer& transfer,
+                               const schema::DirectoryPlace& place) {
+  const state::Tables* const tables = call.cluster.tables();
+  const auto node =
+      tables != nullptr && !transfer.node.empty() ? tables->node(transfer.node) : nullptr;
+  if (tables == nullptr || place.is_from_manager || (node && node->spec.role != NodeRole::kManager))
+    return {};
+  for (const auto& [id, service] : tables->rows<Service>()) {
+    for (const Mount& mount : service->spec.task->container.mounts) {
+      if (mount.source == transfer.volume && mount.volume.driver.options == place.options)
+        return {};
+    }
+  }
+  return Error{Errc::kUnauthorized, "only a worker has named its device, so no manager takes it"};
+}
+
+Result<std::optional<schema::DirectoryPlace>> read_import_place(const api::Call& call) {
+  if (call.query("place").empty()) return std::optional<schema::DirectoryPlace>();
+  ES_TRY(const Json document, json::parse(call.query("place")));
+  ES_TRY(const auto place, json::read_known<schema::DirectoryPlace>(document));
+  ES_CHECK(check_volume_name(place.beside));
+  const Volume volume{call.argument(0), {}, place.options};
+  if (volume.name.starts_with('/')) return std::optional(place);
+  ES_CHECK(check_volume(volume));
+  if (!volume.is_bind()) return invalid("place: the volume needs the option o=bind");
+  return std::optional(place);
 }
 
 Result<Labels> read_import_labels(const api::Call& call) {
@@ -297,7 +362,7 @@ Result<Volume> read_import_record(const api::Call& call) {
     volume.record.lineage.data = record_number(crypto::OsRandom().next());
   const std::string original_name(call.query("copy-of"));
   if (original_name.empty()) return volume;
-  ES_CHECK(check_volume_name(original_name));
+  ES_CHECK(check_data_name(original_name));
   if (original_name == volume.name) return invalid("copy-of must name another volume");
   volume.set_aside = SetAside{SetAsideReason::kRestored, original_name};
   return volume;
@@ -305,18 +370,63 @@ Result<Volume> read_import_record(const api::Call& call) {
 
 Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
   ES_TRY(const Volume volume, read_import_record(*call));
-  ES_TRY(const Transfer transfer, plan_transfer(call, true));
-  const std::string more = "&labels=" + http::percent_encode(call->query("labels")) +
-                           "&copy-of=" + http::percent_encode(call->query("copy-of")) +
-                           "&record=" + http::percent_encode(call->query("record"));
+  ES_TRY(const auto place, read_import_place(*call));
+  ES_TRY(const Transfer transfer, plan_transfer(call, true, place.has_value()));
+  if (place && !place->options.empty()) ES_CHECK(check_device_is_trusted(*call, transfer, *place));
+  std::string more;
+  for (const char* name : {"labels", "copy-of", "record", "place"})
+    more += std::string("&") + name + "=" + http::percent_encode(call->query(name));
+  const auto note = std::make_shared<std::string>();
   const auto work = [=](const loop::Job& job, layers::ByteSource& archive) -> Status {
-    if (transfer.node.empty()) return import_local(job, call, transfer, volume, archive);
+    if (transfer.node.empty() && !place) return import_local(job, call, transfer, volume, &archive);
+    if (transfer.node.empty()) {
+      ES_TRY(*note, import_directory(job, call, transfer, volume, *place, archive));
+      return {};
+    }
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
     ES_CHECK(transfer.forward(request, *call, more, &archive));
-    return layers::skip_all(request);
+    ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
+    *note = json::text_at(json::parse(text).value_or(Json()), "/Note");
+    return {};
   };
-  return receive_archive(call, work,
-                         api::Call::then<void>(call, [call] { call->reply_empty(201); }));
+  return receive_archive(call, work, api::Call::then<void>(call, [call, note] {
+                           note->empty() ? call->reply_empty(201)
+                                         : call->reply({{"Note", *note}}, 201);
+                         }));
+}
+
+Result<schema::DirectorySize> measure_local(const loop::Job& job, const CallPtr& call,
+                                            const std::string& volumes) {
+  const Result<mirrors::HostData> data = open_directory(job, call, call->argument(0), volumes);
+  if (!data.ok() && data.error().code == Errc::kUnsupported)
+    return schema::DirectorySize{data.error().message, 0, false, {}};
+  if (!data.ok()) return data.error();
+  ES_TRY(const uint64_t bytes, mirrors::measure_tree(data->root, volumes, job.cancellation()));
+  return schema::DirectorySize{{}, bytes, data->is_file, data->mount_point};
+}
+
+void measure_directory(const CallPtr& call) {
+  ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false, true));
+  const std::string volumes =
+      transfer.node.empty() ? context_of(call).runtime()->volumes().directory_of("") : "";
+  const auto work = [call, transfer, volumes](const loop::Job& job) -> Result<Json> {
+    if (transfer.node.empty()) {
+      ES_TRY(const schema::DirectorySize size, measure_local(job, call, volumes));
+      return json::write(size);
+    }
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(request.send(*call, transfer.node, wire::VolumeAccess{transfer.volume}, "GET",
+                          "/edgeswarm/v1/volumes/" + http::percent_encode(transfer.volume) +
+                              "/size?node=" + transfer.node.to_string() +
+                              "&backups=" + http::percent_encode(call->query("backups")),
+                          nullptr));
+    ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
+    return json::parse(text);
+  };
+  loop::Jobs& jobs = context_of(call).jobs;
+  const uint64_t id = jobs.start<Json>(
+      work, api::Call::then<Json>(call, [call](const Json& size) { call->reply(size); }));
+  call->responder.on_gone([&jobs, id] { jobs.cancel(id); });
 }
 
 Result<Json> preview_local(const std::string& directory, layers::ByteSource& body) {
@@ -324,7 +434,8 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
   ES_TRY(const std::string text, layers::read_all(body, layers::kMaxFileListBytes));
   ES_TRY(const layers::FileList project, layers::parse_file_list(text));
   schema::MergePreview out;
-  if (!os::exists(directory + "/_data")) return json::write(out);
+  out.is_unwritten = !os::exists(directory + "/_data");
+  if (out.is_unwritten) return json::write(out);
   ES_TRY(const volumes::VolumeMerge volume, volumes::VolumeMerge::open(directory));
   volumes::MergePlan plan = volume.plan(project);
   constexpr auto kDirectory = layers::TarEntry::Kind::kDirectory;
@@ -336,8 +447,11 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
     out.obsolete_files += volume.base().at(path).kind != kDirectory;
   out.dropped_files = std::ssize(plan.dropped);
   out.left_out_count = std::ssize(plan.left_out);
-  std::ranges::stable_partition(plan.left_out,
-                                [&](const auto& path) { return !project.at(path).is_data; });
+  out.conflict_count = out.left_out_count - std::ssize(std::ranges::stable_partition(
+                                                plan.left_out, [&](const auto& path) {
+                                                  return volumes::may_conflict(project.at(path));
+                                                }));
+  out.is_unwritten = project.empty() && !volume.is_written();
   plan.left_out.resize(std::min(plan.left_out.size(), kMaxNamedFiles));
   out.left_out = std::move(plan.left_out);
   out.replaced_directory = directory + volumes::kReplacedDirectory;
@@ -375,7 +489,8 @@ void remove_remote_volume(const CallPtr& call) {
   const auto work = [call, transfer](const loop::Job& job) -> Status {
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
     ES_CHECK(request.send(*call, transfer.node, wire::VolumeAccess{transfer.volume}, "DELETE",
-                          "/volumes/" + transfer.volume, nullptr));
+                          "/volumes/" + transfer.volume + (call->flag("force") ? "?force=1" : ""),
+                          nullptr));
     return layers::skip_all(request);
   };
   context_of(call).jobs.start(work,
@@ -393,6 +508,7 @@ constexpr std::array kVolumeArchiveRoutes{
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
                refuse_empty_archive, preview_merge},
     api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},
+    api::Route{"GET", "/edgeswarm/v1/volumes/{}/size", api::Access::kAnyNode, measure_directory},
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/import", api::Access::kAnyNode,
                refuse_empty_archive, import_volume},
 };

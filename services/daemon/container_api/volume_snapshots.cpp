@@ -18,7 +18,7 @@ namespace es::daemon::container_api {
 namespace {
 
 // Each has an index and a monitor of writes while the group is read.
-constexpr size_t kMaxSnapshotVolumes = 64;
+constexpr size_t kMaxSnapshotVolumes = 64 + kMaxImageVolumes;
 
 // What a job may know of a request.
 struct SnapshotPlan {
@@ -38,12 +38,14 @@ struct SnapshotPlan {
 
 Result<SnapshotPlan> read_snapshot_request(const api::Call& call) {
   SnapshotPlan plan{{call.argument(0)}};
-  for (const std::string_view name : split_nonempty(call.query("with"), ','))
-    plan.volumes.emplace_back(name);
+  // The path of a directory may have a comma, so each name is encoded once more.
+  for (const std::string_view name : split_nonempty(call.query("with"), ',')) {
+    ES_TRY(plan.volumes.emplace_back(), http::percent_decode(name, false));
+  }
   if (plan.volumes.size() > kMaxSnapshotVolumes)
     return over_limit("more than " + std::to_string(kMaxSnapshotVolumes) +
                       " volumes are mounted together; use fewer");
-  for (const std::string& name : plan.volumes) ES_CHECK(check_volume_name(name));
+  for (const std::string& name : plan.volumes) ES_CHECK(check_data_name(name));
   plan.freeze_timeout = requested_freeze_timeout(call);
   plan.pass_time = requested_pass_time(call);
   auto volume = plan.volumes.begin();
@@ -119,12 +121,16 @@ Status snapshot_owner(const loop::Job& job, const CallPtr& call, const SnapshotP
   std::vector<Volume> volumes;
   Duration labelled_timeout;
   for (const auto& [name, data_path] : plan.data_paths) {
-    ES_TRY(const Volume volume, find_volume(job, call, name));
-    ES_TRY(const std::string directory, directory_to_read(volume, data_path));
-    ES_CHECK(sender.add_volume(name, directory));
+    ES_TRY(const Volume volume, name.starts_with('/') ? Volume() : find_volume(job, call, name));
+    if (name.starts_with('/') || !volume.options.empty()) {
+      ES_TRY(mirrors::HostData data, open_directory(job, call, name, plan.host.directory));
+      ES_CHECK(sender.add_volume(name, std::move(data.root)));
+    } else {
+      ES_CHECK(sender.add_volume(name, data_path));
+    }
     const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
     labelled_timeout = std::max(labelled_timeout, settings.freeze_timeout);
-    volumes.push_back(volume);
+    if (!name.starts_with('/')) volumes.push_back(volume);
   }
   const loop::Post& post = context_of(call).post;
   bool is_consistent = false;
@@ -143,8 +149,9 @@ Status snapshot_owner(const loop::Job& job, const CallPtr& call, const SnapshotP
 
 Status forward_snapshot(const loop::Job& job, const api::Call& call, const SnapshotPlan& plan,
                         layers::ByteSource& body, const mirrors::ByteSink& sink) {
-  std::string target = "/edgeswarm/v1/volumes/" + plan.volumes.front() +
-                       "/snapshot?with=" + std::string(call.query("with"));
+  std::string target = "/edgeswarm/v1/volumes/" + http::percent_encode(plan.volumes.front()) +
+                       "/snapshot?with=" + http::percent_encode(call.query("with")) +
+                       "&backups=" + http::percent_encode(call.query("backups"));
   if (plan.freeze_timeout) target += "&freeze-ms=" + std::to_string(plan.freeze_timeout->ms());
   if (!plan.mirrors.empty()) {
     target += "&age-ms=" + std::to_string((os::steady_now() - *plan.pass_time).ms()) + "&mirrors=";

@@ -33,6 +33,19 @@ Result<std::string> directory_to_read(const Volume& volume, const std::string& d
       "it has driver options, and only plain directories and those with o=bind are exported");
 }
 
+Result<mirrors::HostData> open_directory(const loop::Job& job, const CallPtr& call,
+                                         const std::string& name,
+                                         const std::string& volumes_directory) {
+  std::string path = name;
+  if (!name.starts_with('/')) {
+    ES_TRY(const Volume volume, find_volume(job, call, name));
+    if (!volume.is_bind()) return unsupported(volume.is_nfs() ? "it is on NFS" : "it is a cache");
+    path = normalized_path(volume.option("device"));
+  }
+  return mirrors::open_host_data(path, layers::parent_path(normalized_path(volumes_directory)),
+                                 std::string(call->query("backups")));
+}
+
 Status check_readable(const VolumeCopy& copy) {
   if (copy.fault == DiskFault::kNone || copy.fault == DiskFault::kReadOnly) return {};
   return unavailable("the disk of " + copy.hostname + " " + disk_fault_text(copy.fault) +

@@ -2,6 +2,7 @@
 // Where exports and backups read a volume: on its owner, or on a mirror that stands in for it. The
 // functions that take a job block it.
 
+#include "platform/linux/mirrors/host_data.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
 #include "services/daemon/container_api/container_api.h"
 
@@ -14,6 +15,11 @@ Result<Volume> find_volume(const loop::Job& job, const CallPtr& call, const std:
 Status check_same_volume(const loop::Job& job, const CallPtr& call, const Volume& before);
 // Returns the directory with the files, given the "_data" of the volume. Errors: kUnsupported.
 Result<std::string> directory_to_read(const Volume& volume, const std::string& data_path);
+// Returns the files of a host directory, or of a volume with o=bind; see mirrors::open_host_data(). The
+// parameter ?backups= names the directory of the backups. `name` is the path, or that of the volume.
+Result<mirrors::HostData> open_directory(const loop::Job& job, const CallPtr& call,
+                                         const std::string& name,
+                                         const std::string& volumes_directory);
 // Errors: kUnavailable if the disk of the copy has a fault with which it must not be read.
 Status check_readable(const VolumeCopy& copy);
 // Returns the parameter ?freeze-ms=, with which a manager passes the cluster's setting on.

@@ -52,6 +52,7 @@ bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view met
   if (const auto* access = std::get_if<wire::VolumeAccess>(&target))
     return is("GET", "/edgeswarm/v1/volumes/{}/export", access->volume) ||
            is("POST", "/edgeswarm/v1/volumes/{}/snapshot", access->volume) ||
+           is("GET", "/edgeswarm/v1/volumes/{}/size", access->volume) ||
            is("PUT", "/edgeswarm/v1/volumes/{}/import", access->volume) ||
            is("DELETE", "/volumes/{}", access->volume);
   const auto* access = std::get_if<wire::TaskAccess>(&target);
@@ -152,7 +153,7 @@ void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
 }
 
 Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::VolumeAccess& target) {
-  ES_CHECK(check_volume_name(target.volume));
+  ES_CHECK(check_data_name(target.volume));
   if (!node_.settings.allows_remote_exec) {
     log_.warn("remote access refused", {{"volume", target.volume}, {"manager", from}});
     return remote_exec_forbidden();

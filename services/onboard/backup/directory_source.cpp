@@ -187,13 +187,16 @@ Status DirectoryCopy::copy_volumes() {
   if (!all.ok()) return out_.add_failed_part(part_of(PartKind::kVolumes, "*"), all.error().message);
   std::vector<state::Ref<VolumeCopy>> copies;
   for (const Volume& volume : *all) {
-    if (!is_bindable(volume) || volume.labels.contains(kAnonymousLabel)) continue;
+    if (!is_bindable(volume) ||
+        (volume.labels.contains(kAnonymousLabel) && !owner_of_kept_volume(volume.name)))
+      continue;
     const state::Ref<VolumeCopy> copy = row_of(volume);
     if (volume.set_aside && copy->state != CopyState::kBound) continue;
     if (volume.options.empty())
       copies.push_back(copy);
     else
-      console_.warn(skipped_volume_text(console_, part_of(PartKind::kVolumes, volume.name)));
+      console_.warn(
+          paragraph(console_, omitted_text(tables_, *copy, "it is outside the data directory")));
   }
   for (const auto& group : state::backup_groups(tables_, copies)) {
     Part part{PartKind::kVolumes, "", group.front()->node_id, group.front()->hostname,

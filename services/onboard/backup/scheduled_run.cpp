@@ -26,6 +26,9 @@ constexpr size_t kMaxRunTextBytes = 1'000;
 constexpr size_t kNewFileReadAheadBytes = 4 << 20;
 constexpr size_t kBaseReadAheadBytes = 4 << 10;
 
+// Bounds BackupRun::directories, which is in the cluster's row.
+constexpr size_t kMaxListedDirectories = 128;
+
 // Returns BackupFile::gaps, with at most six digits.
 uint32_t gaps_number(const std::vector<ListedPart>& parts) {
   std::set<std::string> titles;
@@ -48,8 +51,16 @@ class ScheduledRun {
     run.storage_warning = one_line(shortened(storage_warning_, kMaxRunTextBytes / 2));
     if (!storage_warning_.empty()) console_.warn("WARNING: " + run.storage_warning + "\n");
     ES_TRY(const FileKey key, send_backup(run.size_bytes));
-    const auto parts = verify_stored(key);
+    auto parts = verify_stored(key);
     if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
+    // Another run would not find more room, and the disk would fill with files that never expire.
+    std::erase_if(*parts, [&](const ListedPart& listed) {
+      return directories_.lacking_room.contains(listed.part.title());
+    });
+    run.left_out = one_line(shortened(directories_.left_out, kMaxRunTextBytes));
+    run.undecided = one_line(shortened(directories_.undecided, kMaxRunTextBytes));
+    run.directories = directories_.saved;
+    run.directories.resize(std::min(run.directories.size(), kMaxListedDirectories));
     std::string gaps;
     for (const ListedPart& listed : *parts) {
       if (!listed.end.is_sound()) gaps += "; " + incomplete_text(listed);
@@ -84,6 +95,7 @@ class ScheduledRun {
       ES_TRY(const std::string message, node_.receive());
       ES_TRY(offer, wire::decode<wire::BackupOffer>(message));
     }
+    room_bytes_ = offer.room_bytes.value_or(UINT64_MAX);
     if (offer.base.empty()) {
       if (!offer.warning.empty()) warn_of_base(offer.warning);
       return {};
@@ -105,7 +117,7 @@ class ScheduledRun {
     return {};
   }
 
-  Result<FileKey> send_backup(uint64_t& size_bytes) const {
+  Result<FileKey> send_backup(uint64_t& size_bytes) {
     const auto sink = [&](std::string_view bytes) {
       size_bytes += bytes.size();
       return send(wire::BackupAppend{std::string(bytes)});
@@ -114,9 +126,14 @@ class ScheduledRun {
     FileKey key = records.key();
     BackupWriter out(std::move(records), base_name_);
     const BackupSpec& spec = order_.spec;
-    ES_CHECK(copy_cluster(console_, order_.api_socket,
-                          {spec.has_images, spec.has_volumes, spec.has_bind_volumes}, base_.get(),
-                          out));
+    const Selection selection{spec.has_images,
+                              spec.has_volumes,
+                              order_.takes_large_directories || spec.has_bind_volumes,
+                              order_.takes_large_directories,
+                              spec.node,
+                              spec.directory,
+                              [&] { return room_bytes_ - std::min(room_bytes_, size_bytes); }};
+    ES_TRY(directories_, copy_cluster(console_, order_.api_socket, selection, base_.get(), out));
     ES_CHECK(out.finish());
     return key;
   }
@@ -137,6 +154,8 @@ class ScheduledRun {
   std::shared_ptr<BackupReader> base_;  // both are set for a differential file
   std::optional<BaseName> base_name_;
   std::string storage_warning_;
+  uint64_t room_bytes_ = 0;  // for the whole file
+  DirectoryOutcome directories_;
 };
 
 Status make_backup(const Console& console, const wire::BackupOrder& order, BackupRun& run) {

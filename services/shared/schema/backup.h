@@ -25,8 +25,11 @@ struct BackupOverview {
   std::string error;             // why the last run has failed; empty if it has not
   std::string warnings;          // the lines that the last run has printed
   std::string storage_warning;   // the one about a damaged base, or a disk without room
-  bool is_requested = false;     // a run that a user has asked for has not ended
-  bool has_clock = true;         // false: it shows a year before 2020
+  std::string left_out;          // the directories that did not fit into the last file
+  std::string undecided;         // the large directories that it lacks until a label says otherwise
+  bool is_node_removed = false;
+  bool is_requested = false;  // a run that a user has asked for has not ended
+  bool has_clock = true;      // false: it shows a year before 2020
   // When the next backup is due. While a backup runs, this time has passed.
   std::optional<WallTime> next_at;
   std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
@@ -45,7 +48,10 @@ struct BackupOverview {
       field(15, "HasClock", &BackupOverview::has_clock),
       field(16, "NextRun", &BackupOverview::next_at),
       field(17, "OverdueSeconds", &BackupOverview::overdue_s),
-      field(18, "StorageWarning", &BackupOverview::storage_warning));
+      field(18, "StorageWarning", &BackupOverview::storage_warning),
+      field(19, "LeftOut", &BackupOverview::left_out),
+      field(20, "Undecided", &BackupOverview::undecided),
+      field(21, "NodeRemoved", &BackupOverview::is_node_removed));
 };
 
 // The body of POST /backup/schedule.

@@ -17,6 +17,8 @@ constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as 
 constexpr const char* kBuiltImagesMember = "BuiltImages";
 // The member that is true in the specification of a service with `pull_policy: always`.
 constexpr const char* kPullsAlwaysMember = "PullsAlways";
+// The member that is true in the specification of a service with data in a file with `spread: true`.
+constexpr const char* kSpreadsMember = "Spreads";
 
 // An object that a stack needs in the cluster.
 struct StackObject {
@@ -56,13 +58,16 @@ struct ReleaseRequest {
   Labels logins;  // as in the header X-Registry-Auth, by image
   bool is_dry_run = false;
   bool is_partial = false;  // stores the contents that the request has, although others are missing
+  std::vector<std::string>
+      spared;  // the services of the profiles that are not active; none is pruned
 
   static constexpr auto kFields = field_list(
       field(1, "Stacks", &ReleaseRequest::stacks), field(2, "Origin", &ReleaseRequest::origin),
       field(3, "Prune", &ReleaseRequest::prunes), field(4, "Resolve", &ReleaseRequest::resolve),
       field(5, "Pins", &ReleaseRequest::pins), field(6, "Logins", &ReleaseRequest::logins),
       field(7, "DryRun", &ReleaseRequest::is_dry_run),
-      field(8, "Partial", &ReleaseRequest::is_partial));
+      field(8, "Partial", &ReleaseRequest::is_partial),
+      field(9, "Spared", &ReleaseRequest::spared));
 };
 
 // The response to POST /releases and POST /stacks/{name}/rollback.
@@ -147,8 +152,10 @@ struct MergePreview {
   int64_t obsolete_files = 0;
   int64_t dropped_files = 0;          // of that kind that would be set aside
   int64_t left_out_count = 0;         // files of the project that the merge did not write
-  std::vector<std::string> left_out;  // the paths of the first 20, data files last
-  std::string replaced_directory;     // where the node keeps the files that it has replaced
+  int64_t conflict_count = 0;         // those of them for which the user can choose a version
+  std::vector<std::string> left_out;  // the paths of the first 20, conflicts first
+  bool is_unwritten = false;  // for an empty list: the volume has only what deploys have brought
+  std::string replaced_directory;  // where the node keeps the files that it has replaced
 
   static constexpr auto kFields =
       field_list(field(1, "ChangedFiles", &MergePreview::changed_files),
@@ -157,7 +164,9 @@ struct MergePreview {
                  field(5, "LeftOutCount", &MergePreview::left_out_count),
                  field(6, "LeftOut", &MergePreview::left_out),
                  field(8, "ReplacedDirectory", &MergePreview::replaced_directory),
-                 field(9, "DroppedFiles", &MergePreview::dropped_files));
+                 field(9, "DroppedFiles", &MergePreview::dropped_files),
+                 field(10, "Conflicts", &MergePreview::conflict_count),
+                 field(11, "Unwritten", &MergePreview::is_unwritten));
 };
 
 // GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for

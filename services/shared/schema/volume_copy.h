@@ -79,6 +79,10 @@ struct VolumeOverview {
   bool is_in_backup = false;  // the last scheduled backup that has succeeded has its data
   // Of an old copy that has lost to another one after a restore: what it is to that one.
   std::optional<Kinship> kinship;
+  std::optional<std::string> not_saved;  // why no backup has it
+  // A file of the project that has not arrived, because a container has changed it.
+  std::optional<std::string> conflict;
+  bool has_mirrors = false;  // also those that their nodes have yet to delete
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
@@ -109,7 +113,39 @@ struct VolumeOverview {
       field(44, "DamagedNode", &VolumeOverview::damaged_node),
       field(45, "HasOptions", &VolumeOverview::has_options),
       field(46, "InBackup", &VolumeOverview::is_in_backup),
-      field(47, "Kinship", &VolumeOverview::kinship));
+      field(47, "Kinship", &VolumeOverview::kinship),
+      field(48, "NotSaved", &VolumeOverview::not_saved),
+      field(49, "Conflict", &VolumeOverview::conflict),
+      field(50, "HasMirrors", &VolumeOverview::has_mirrors));
+};
+
+// The response to GET /volumes/{name}/size, for a host directory or a volume with o=bind.
+struct DirectorySize {
+  std::string not_saved;  // why no backup has it; the other members then mean nothing
+  uint64_t size_bytes = 0;
+  bool is_file = false;
+  std::string mount_point;  // of its disk; empty if it is on that of the system
+
+  static constexpr auto kFields = field_list(field(1, "NotSaved", &DirectorySize::not_saved),
+                                             field(2, "SizeBytes", &DirectorySize::size_bytes),
+                                             field(3, "File", &DirectorySize::is_file),
+                                             field(4, "MountPoint", &DirectorySize::mount_point));
+  bool operator==(const DirectorySize&) const = default;
+};
+
+// The parameter ?place= of PUT /volumes/{name}/import, which restores such a directory.
+struct DirectoryPlace {
+  Labels options;  // of the volume; empty for a host directory
+  bool is_file = false;
+  std::string mount_point;
+  std::string beside;            // the volume that gets the data if the directory has files
+  bool is_from_manager = false;  // a manager has named the device
+
+  static constexpr auto kFields = field_list(
+      field(1, "Options", &DirectoryPlace::options), field(2, "File", &DirectoryPlace::is_file),
+      field(3, "MountPoint", &DirectoryPlace::mount_point),
+      field(4, "Beside", &DirectoryPlace::beside),
+      field(5, "FromManager", &DirectoryPlace::is_from_manager));
 };
 
 }  // namespace es::schema

@@ -155,8 +155,17 @@ void check_systems(const Overview& overview, std::vector<Problem>& all) {
 void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const std::string what = "the backup to " + backup.directory + " on " + backup.node;
-  if (!backup.error.empty())
+  if (backup.is_node_removed)
+    cluster.error("backup-failed",
+                  "no backups are made, because the node with their disk was removed",
+                  "edgeswarm backup schedule --node NODE --dir " + backup.directory + " \"" +
+                      backup.schedule + "\"");
+  else if (!backup.error.empty())
     cluster.error("backup-failed", what + " has failed: " + backup.error, "edgeswarm backup run");
+  else if (!backup.left_out.empty())
+    cluster.error("backup-failed", what + " " + backup.left_out, "then: edgeswarm backup run");
+  else if (!backup.undecided.empty())
+    cluster.warn("backup-warning", what + " " + backup.undecided, "then: edgeswarm backup run");
   else if (!backup.storage_warning.empty())
     cluster.warn("backup-warning", what + " was made, but " + backup.storage_warning,
                  "check that disk, then: edgeswarm backup run");

@@ -126,6 +126,13 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
+  if (volume.conflict)
+    found.error("file-conflict",
+                "a container on " + volume.node + " has changed " +
+                    (*volume.conflict == "/bound-file" ? "its file" : *volume.conflict) +
+                    ", so the project's version has not arrived; to keep the container's, use "
+                    "`--on-conflict board`; `bundle create` has the same option",
+                "edgeswarm stack deploy --on-conflict project");
   const bool is_former_mirror = volume.set_aside == SetAsideReason::kFormerMirror;
   if (!volume.sound_copies.empty()) return report_damaged_group(volume, found);
   // A mirror that was made since has the damage, too, so it must not be promoted.
@@ -161,6 +168,12 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const std::string original = volume.original_name.value_or("");
   if (volume.kinship)
     report_superseded_copy(volume, found);
+  else if (volume.set_aside == SetAsideReason::kRestored && original.starts_with('/'))
+    found.warn("copy-set-aside",
+               "it has a backup's data of " + original +
+                   ", which the services do not use; `edgeswarm volume export` gets its files; "
+                   "then remove it",
+               "edgeswarm volume rm {}");
   else if (volume.set_aside == SetAsideReason::kRestored)
     found.warn("copy-set-aside",
                "it has a backup's data of volume " + original +

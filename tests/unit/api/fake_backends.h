@@ -68,6 +68,7 @@ struct FakeTasks final : TaskBackend {
   std::map<TaskId, TaskStatus> seen;  // states that the tables do not have yet
 
   std::vector<Task> local_tasks() const override;
+  std::optional<Labels> named_volumes() const override { return Labels(); }
   std::optional<TaskStatus> observed_status(TaskId task) const override;
   const Health* health_of(TaskId) const override { return nullptr; }
   std::vector<Network> local_networks() const override { return {}; }

@@ -72,6 +72,19 @@ void declare_stacks(Syntax& syntax, bundles::StackOptions& to) {
                "Build for this platform; can be repeated (default linux/arm64)");
 }
 
+void declare_bind_options(Syntax& syntax, BindOptions& options) {
+  syntax.flag(
+      options.replaces_files, "replace-files",
+      "Replace the relative bind mounts as a whole, and set what containers have written aside");
+  syntax.value("on-conflict", "VERSION",
+               "Which file counts if a container has changed it, too: project or board",
+               [&options](const std::string& text) {
+                 return !text.empty() && from_string(text, options.on_conflict)
+                            ? Status()
+                            : invalid("must be project or board");
+               });
+}
+
 void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes,
                              bool& has_bind_volumes) {
   const auto negated = [](const std::string& text) -> Result<bool> {
@@ -80,7 +93,9 @@ void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes
   };
   syntax.toggle("no-images", "Leave out the loaded images", parse_into(has_images, negated));
   syntax.toggle("no-volumes", "Leave out the data of volumes", parse_into(has_volumes, negated));
-  syntax.flag(has_bind_volumes, "bind-volumes", "Add the directories of volumes with o=bind");
+  syntax.flag(has_bind_volumes, "bind-volumes",
+              "Accepted for earlier scripts; a backup has these volumes anyway");
+  syntax.hide("bind-volumes");
 }
 
 }  // namespace es::client::cli

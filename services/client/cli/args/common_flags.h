@@ -6,6 +6,7 @@
 
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"
+#include "services/client/stack/bind_sources.h"
 
 namespace es::client::cli {
 
@@ -44,6 +45,9 @@ void declare_format(Syntax& syntax, std::string& format);
 
 // Declares the flags for stacks that `bundle create` and `site create` have in common.
 void declare_stacks(Syntax& syntax, bundles::StackOptions& to);
+
+// --replace-files and --on-conflict.
+void declare_bind_options(Syntax& syntax, BindOptions& options);
 
 // Declares --no-images, --no-volumes and --bind-volumes.
 void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes,

@@ -4,7 +4,10 @@
 
 #include "core/base/amount.h"
 #include "core/base/printable.h"
+#include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/backup/backup_path.h"
@@ -118,6 +121,12 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
     if (is_meant && std::ranges::count(part.volumes, name, &backup::SavedVolume::name) > 0)
       copies.push_back(&listed);
   }
+  // A volume is saved again, without the member of its group that has failed.
+  const auto has_failed = [](const backup::ListedPart* listed) {
+    return !listed->end.error.empty();
+  };
+  if (!std::ranges::all_of(copies, has_failed)) std::erase_if(copies, has_failed);
+  if (std::ranges::all_of(copies, has_failed)) copies.resize(std::min<size_t>(copies.size(), 1));
   if (copies.empty())
     return not_found("the backup has no such volume" + (node.empty() ? "" : " from " + node) +
                      ": " + name + "; see `edgeswarm backup inspect`");
@@ -127,10 +136,11 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
   if (!listed.end.error.empty()) return unavailable(backup::incomplete_text(listed));
   warn_of_incomplete_parts(console, {listed});
   const auto volume = std::ranges::find(listed.part.volumes, name, &backup::SavedVolume::name);
+  ES_TRY(const state::Tables tables, backup::tables_of(file));
   return backup::RestoreSource{
       name, volume->labels,
       [&file, &listed, volume] { return backup::open_volume(file, listed, *volume); },
-      volume->record};
+      volume->record, backup::place_of(tables, listed.part, *volume)};
 }
 
 // `words`: the backup, and the volumes. `new_name`: for the only volume; empty: each keeps its own.
@@ -178,13 +188,13 @@ Result<int> backup_create(Call& call) {
                        "backup create -k site.key - | ssh nas 'cat > site.backup'",
                        "backup create --data-dir /mnt/var/lib/edgeswarm rescued.backup"});
   declare_key_file(syntax, key_file);
-  declare_backup_contents(syntax, selection.has_images, selection.has_volumes,
-                          selection.has_bind_volumes);
+  bool has_bind_volumes = false;
+  declare_backup_contents(syntax, selection.has_images, selection.has_volumes, has_bind_volumes);
   syntax.text(directory, "data-dir", "DIR",
               "Read the data directory of a manager whose daemon does not start");
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
+  if (has_bind_volumes && (!selection.has_volumes || !directory.empty()))
     return syntax.usage_error("--bind-volumes works neither with --no-volumes nor with --data-dir");
   if (!directory.empty() && call.onboard == nullptr)
     return needs_board("a backup of a data directory");
@@ -209,9 +219,16 @@ Result<int> backup_create(Call& call) {
     };
     ES_TRY(auto records, backup::SealedWriter::open(sink, passphrase.view()));
     backup::BackupWriter out(std::move(records));
-    ES_CHECK(directory.empty()
-                 ? copy_cluster(call.console, call.endpoint, selection, nullptr, out)
-                 : call.onboard->copy_data_directory(call.console, directory, selection, out));
+    if (struct stat info{}; fstat(file, &info) == 0 && S_ISREG(info.st_mode)) {
+      selection.room_bytes = [file] { return os::disk_space(file).spare_bytes(); };
+      if (call.endpoint.starts_with('/'))
+        selection.directory =
+            layers::parent_path(os::link_target(AT_FDCWD, "/proc/self/fd/" + std::to_string(file)));
+    }
+    if (directory.empty())
+      ES_CHECK(copy_cluster(call.console, call.endpoint, selection, nullptr, out));
+    else
+      ES_CHECK(call.onboard->copy_data_directory(call.console, directory, selection, out));
     parts = out.parts();
     return out.finish();
   };

@@ -28,8 +28,7 @@ std::string backup_schedule_text(const schema::BackupOverview& backup, WallTime 
     return value.empty() ? "" : pretty_line(0, name, one_line(value), kBackupScheduleColumn);
   };
   const std::string contents = std::string("state") + (backup.has_images ? ", images" : "") +
-                               (backup.has_volumes ? ", volumes" : "") +
-                               (backup.has_bind_volumes ? ", bind volumes" : "");
+                               (backup.has_volumes ? ", volumes" : "");
   const std::string last = backup.age_s ? age_text(seconds(*backup.age_s)) + " ago, " +
                                               human_size(backup.size_bytes) + ", verified"
                                         : "none";
@@ -48,6 +47,11 @@ Result<int> show_backups(const Console& console, const schema::BackupOverview& b
   console.out(backup_schedule_text(backup, console.now()));
   for (const std::string_view warning : split_nonempty(backup.warnings, '\n'))
     console.warn(backup::paragraph(console, std::string(warning)));
+  if (!backup.undecided.empty())
+    console.warn(backup::paragraph(console, "WARNING: the last backup " + backup.undecided));
+  if (backup.is_node_removed) return unavailable("its node was removed; set the schedule again");
+  if (backup.error.empty() && !backup.left_out.empty())
+    return unavailable("the last backup " + backup.left_out);
   if (!backup.error.empty())
     return unavailable("the last backup has failed: " + backup.error +
                        "; `edgeswarm backup run` tries again");

@@ -234,7 +234,9 @@ Status check_bundle_may_replace(const std::string& path) {
 void declare_stack_contents(Syntax& syntax, bundles::StackOptions& stacks) {
   syntax.flag(stacks.has_public_values, bundles::kPublicValuesFlag + 2,
               "The values of .env, of env_file and of the environment are no secrets");
-  syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+  declare_bind_options(syntax, stacks.binds);
+  syntax.flag(stacks.binds.is_forced, "force",
+              "Let a mount get another directory in the place of one with data");
 }
 
 }  // namespace

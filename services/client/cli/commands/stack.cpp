@@ -25,6 +25,7 @@
 #include "services/client/stack/local_engine.h"
 #include "services/client/stack/project_check.h"
 #include "services/client/stack/stack_objects.h"
+#include "services/client/stack/stack_volumes.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
 
@@ -72,7 +73,6 @@ struct DeployOptions {
   bool with_registry_auth = false;
   bool is_in_place = false;
   bool adopts = false;
-  bool is_forced = false;
 
   void declare(Syntax& syntax) {
     syntax.flag(
@@ -85,8 +85,10 @@ struct DeployOptions {
     syntax.flag(
         is_in_place, "in-place",
         "Bind the relative paths on this board, instead of copying them; the stack remembers this");
-    syntax.flag(binds.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
-    syntax.flag(is_forced, "force", "Deploy although the stack seems to belong to another project");
+    declare_bind_options(syntax, binds);
+    syntax.flag(
+        binds.is_forced, "force",
+        "Deploy although the stack seems to be another project's, or a mount loses its data");
     syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
     syntax.flag(with_registry_auth, "with-registry-auth",
                 "Send registry credentials to the nodes that run the tasks");
@@ -116,7 +118,9 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   std::vector<StackObject>& objects = request.stacks[project.name];
   ES_TRY(objects, plan_with_warnings(call.console, project, options.binds));
   if (!known.ok()) return known.error();  // after the faults of the files
-  if (!options.is_forced) ES_CHECK(check_same_project(early, project, objects));
+  request.spared = project.inactive_services;
+  if (!request.prunes) request.spared.clear();
+  if (!options.binds.is_forced) ES_CHECK(check_same_project(early, project, objects));
   for (StackObject& one : objects) {
     for (const Json& mount :
          value_at(json::member(deployed, one.name.c_str()), "/TaskTemplate/ContainerSpec/Mounts")) {
@@ -237,7 +241,11 @@ Result<int> stack_deploy(Call& call) {
   if (detaches || request.is_dry_run) return kExitSuccess;
   wait.request_id = submitted->request_id;
   ES_CHECK(watch_release(call.console, engine, wait));
-  for (Merge& merge : submitted->merges) describe_merge(call.console, engine, merge);
+  // A container may have changed a file until it has stopped.
+  for (Merge& merge : submitted->merges) {
+    if (const Status merged = describe_merge(call.console, engine, merge); !merged.ok())
+      return prefixed("the stack runs, but ", merged.error());
+  }
   return kExitSuccess;
 }
 
@@ -295,14 +303,25 @@ Result<int> stack_ps(Call& call) {
 
 Result<int> stack_rm(Call& call) {
   bool detach = true;
-  Syntax syntax(call, {"stack rm shop"});
+  bool removes_volumes = false;
+  bool is_forced = false;
+  Syntax syntax(call, {"stack rm shop", "stack rm --volumes shop"});
+  syntax.flag(removes_volumes, "volumes",
+              "Also delete the stack's volumes, their mirrors and old copies");
+  syntax.flag(is_forced, "f,force", "With --volumes, do not ask first");
   syntax.flag(detach, "d,detach", "With --detach=false, wait until no task of the stack runs");
   auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
-  return for_each_name(call.console, names, [&](const std::string& name) {
-    return remove_stack(call.console, engine, name, !detach);
+  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
+    if (!removes_volumes) return remove_stack(call.console, engine, name, !detach);
+    ES_TRY(const StackVolumes volumes,
+           confirm_stack_volumes(call.console, call.endpoint, name, is_forced));
+    engine = EngineClient(
+        call.endpoint);  // The daemon closes a connection that is idle while the user reads.
+    ES_CHECK(remove_stack(call.console, engine, name, true));
+    return remove_stack_volumes(call.console, engine, volumes);
   });
 }
 

@@ -52,9 +52,10 @@ Result<Json> inspect_anywhere(const Call& call, EngineClient& engine, const std:
 }
 
 Status remove_anywhere(const Call& call, EngineClient& engine, const std::string& name,
-                       const std::string& node) {
+                       const std::string& node, bool is_forced) {
+  const char* const force = is_forced ? "1" : "";
   const auto remove_here = [&]() -> Status {
-    ES_CHECK(engine.remove("/volumes/" + path_escape(name)));
+    ES_CHECK(engine.remove("/volumes/" + path_escape(name) + query({{"force", force}})));
     return {};
   };
   // A user who has chosen a board means that board's copy.
@@ -80,7 +81,8 @@ Status remove_anywhere(const Call& call, EngineClient& engine, const std::string
   // The leader has an old copy deleted when its board is there, so that board need not answer now.
   if (id == text_at(info, "/Swarm/NodeID") || (is_only_copy && copies.front().set_aside))
     return remove_here();
-  ES_CHECK(engine.remove("/edgeswarm/v1/volumes/" + path_escape(name) + query({{"node", id}})));
+  ES_CHECK(engine.remove("/edgeswarm/v1/volumes/" + path_escape(name) +
+                         query({{"node", id}, {"force", force}})));
   return {};
 }
 
@@ -106,12 +108,14 @@ Result<int> volume_rm(Call& call) {
   std::string node;
   Syntax syntax(call, {"volume rm backend", "volume rm --node pi-2 cache"});
   syntax.text(node, "node", "NODE", "The node whose copy to remove, if there are several");
+  bool is_forced = false;
+  syntax.flag(is_forced, "f,force", "Remove the volume although a service without a task names it");
   auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(remove_anywhere(call, engine, name, node));
+    ES_CHECK(remove_anywhere(call, engine, name, node, is_forced));
     call.console.out(name + "\n");
     return {};
   });

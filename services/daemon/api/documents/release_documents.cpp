@@ -1,6 +1,7 @@
 #include "services/daemon/api/documents/release_documents.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/base/text.h"
 #include "core/orchestrator/releases/history.h"
@@ -23,6 +24,22 @@ bool has_just_restarted(const state::Draft& draft, const Service& service, WallT
            now >= task->meta.updated_at &&
            now - task->meta.updated_at < orchestrator::kDefaultMonitorPeriod;
   });
+}
+
+// Only the release in which the node has first reported such a volume names it.
+void note_anonymous_data(const state::Draft& draft, const StackRelease& release,
+                         const Service& service, schema::ServiceLine& line) {
+  if (service.data_rule == DataRule::kUnset || !state::has_anonymous_data(service)) return;
+  std::set<std::string> paths;
+  std::set<std::string> known;
+  for (const state::Ref<VolumeCopy>& copy : draft.copies_with_prefix(service.id.to_string())) {
+    if (copy->traits.target.empty()) continue;
+    (copy->meta.created_index > release.meta.created_index ? paths : known)
+        .insert(copy->traits.target);
+  }
+  std::erase_if(paths, [&](const std::string& path) { return known.contains(path); });
+  if (paths.empty()) return;
+  line.notes.push_back(anonymous_data_note(service.spec.name, paths));
 }
 
 schema::ServiceLine service_line(const state::Draft& draft, const ReleaseView::Member& one,
@@ -76,9 +93,11 @@ void add_service_lines(const Backends& backends, const state::Liveness& liveness
     const ReleaseView::Member& one = view.members()[i];
     if (one.plan.is_orphan) continue;
     schema::ServiceLine& line = out.services[one.spec.name];
-    if (!awaits_turn(one.stage))
+    if (!awaits_turn(one.stage)) {
       line = service_line(draft, one, has_outage, backends.system.now());
-    else if (release.phase == ReleasePhase::kPulling)
+      if (one.service && one.service->rollout)
+        note_anonymous_data(draft, release, *one.service, line);
+    } else if (release.phase == ReleasePhase::kPulling)
       line.text = pulls.contains(one.spec.name) ? "fetching its image; " + pulls.at(one.spec.name)
                                                 : "waiting for the images";
     else if (one.stage == RolloutStage::kAwaitingRetry)
@@ -219,6 +238,15 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
       stacks.back().kept = orchestrator::kept_services(draft, *release);
   }
   return stacks;
+}
+
+std::string anonymous_data_note(const std::string& service, const std::set<std::string>& paths) {
+  return "Service " + service + " has no named volume at " +
+         (paths.empty() ? "a VOLUME of its image"
+                        : joined_with({paths.begin(), paths.end()}, ", ")) +
+         "; what it writes there is data, ties it to its board, and is in backups; for a cache, "
+         "add `tmpfs: " +
+         (paths.empty() ? "PATH" : *paths.begin()) + "` to the service";
 }
 
 }  // namespace es::daemon::api

@@ -1,5 +1,6 @@
 #include "services/daemon/api/documents/volume_copy_document.h"
 
+#include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
 #include "core/volumes/moves.h"
 #include "core/volumes/old_copies.h"
@@ -92,7 +93,11 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   if (const auto kept = state::sound_copy_of(draft, copy))
     out.present_damage = state::damage_text(draft, *kept->set_aside->damage);
   out.has_options = copy.has_options;
-  out.is_in_backup = tables.cluster() && state::is_in_last_backup(*tables.cluster(), copy);
+  out.is_in_backup = state::is_in_last_backup(draft, copy);
+  out.not_saved = unless_empty(state::why_not_saved(draft, copy));
+  if (!copy.traits.conflict.empty() && !state::VolumeNames(draft).service_of(draft, copy).empty())
+    out.conflict = copy.traits.conflict;
+  out.has_mirrors = !copy.mirrors.empty();
   out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;

@@ -204,6 +204,8 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
       if (one.kind == "volume" && call->cluster.tables()->copies_named(one.name).empty())
         has_new_volume = true;
       if (one.kind != "service") continue;
+      if (one.spec.is_object() && one.spec.erase(schema::kSpreadsMember) > 0)
+        inputs->spread.insert(one.name);
       if (const Status chosen = choose_image(*call, stack, one, *inputs, choices); !chosen.ok())
         return call->fail(chosen.error());
       has_mounts =

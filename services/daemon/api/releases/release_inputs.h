@@ -14,6 +14,7 @@ struct ReleaseInputs {
   // By the name of the service: the loaded image that it is offered.
   std::map<std::string, OfferedBuild> builds;
   Labels origin_lines;  // By the name of a loaded image: the line that says when it was loaded.
+  std::set<std::string> spread;  // the services with schema::kSpreadsMember
 };
 
 // Chooses and resolves the images, and lists the volumes. Then calls `done`, unless it has responded

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/container_name.h"
+#include "core/model/feature_level.h"
 #include "core/model/static_address.h"
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/releases/history.h"
@@ -13,6 +14,7 @@
 #include "platform/linux/layers/byte_source.h"
 #include "services/daemon/api/documents/changes.h"
 #include "services/daemon/api/documents/network_request.h"
+#include "services/daemon/api/documents/release_documents.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/releases/withheld_builds.h"
 #include "services/daemon/api/routes/files.h"
@@ -102,6 +104,10 @@ class ReleasePlanner {
       : call_(call), inputs_(inputs), draft_(*call.cluster.tables()) {
     plan_.response = inputs.response;
     plan_.release.prunes = inputs.request.prunes;
+    for (const std::string& name : inputs.request.spared) {
+      if (inputs.request.prunes && draft_.service_by_name(name))
+        plan_.release.spared.push_back(name);
+    }
   }
 
   Result<ReleasePlan> run() && {
@@ -384,6 +390,19 @@ class ReleasePlanner {
         " the line `x-edgeswarm: {defaults: swarm}`");
   }
 
+  // The anonymous volumes that an earlier version has made begin to tie the service with this deploy.
+  void note_first_data_rule(const Service& service) {
+    if (service.data_rule != DataRule::kUnset || !state::has_anonymous_data(service) ||
+        draft_.cluster()->feature_level < kAllDataLevel)
+      return;
+    const auto copies = draft_.copies_with_prefix(service.id.to_string());
+    std::set<std::string> paths;
+    for (const Ref<VolumeCopy>& copy : copies) paths.insert(copy->traits.target);
+    paths.erase("");
+    if (!copies.empty())
+      plan_.response.lines.push_back(anonymous_data_note(service.spec.name, paths));
+  }
+
   Status add_service(const StackObject& one, StackRelease& release) {
     const Ref<Service> existing = draft_.service_by_name(one.name);
     json::UnknownNames unknown;
@@ -413,8 +432,11 @@ class ReleasePlanner {
       plan_.response.warnings.push_back(one.location + warning);
     warn_of_shared_name(one, spec, release);
     if (existing) warn_of_other_defaults(one, existing->spec, spec);
+    if (existing) note_first_data_rule(*existing);
     const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
     ServicePlan& plan = release.plans.emplace_back();
+    plan.is_spread =
+        inputs_.spread.contains(one.name) && draft_.cluster()->feature_level >= kAllDataLevel;
     if (spec.update && sets("/UpdateConfig/FailureAction"))
       plan.failure_action = spec.update->failure_action;
     if (spec.rollback && sets("/RollbackConfig/Order")) plan.rollback_order = spec.rollback->order;

@@ -162,7 +162,7 @@ void replace_lost_node(const CallPtr& call) {
 
 void bind_restored_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
-  ES_REPLY_CHECK(call, check_volume_name(name));
+  ES_REPLY_CHECK(call, check_data_name(name));
   submit_for_warnings(
       call, orchestrator::RestoreVolume{name, node_parameter(*call, "from"),
                                         node_parameter(*call, "to"), call->flag("requested")});

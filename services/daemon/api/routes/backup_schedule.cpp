@@ -48,10 +48,10 @@ void open_destination_stream(const CallPtr& call) {
     return call->fail(unavailable("the node was removed; set the schedule again"));
   if (call->cluster.liveness(spec.node) == NodeState::kDown)
     return call->fail(unavailable("the node is down; if it was replaced, set the schedule again"));
-  reply_with_stream(
-      call, spec.node,
-      wire::BackupDestination{spec, cluster->id, call->system.now(), call->flag("read")},
-      "cannot reach the node: ");
+  reply_with_stream(call, spec.node,
+                    wire::BackupDestination{spec, cluster->id, call->system.now(),
+                                            call->flag("read"), cluster->backup->is_run_by_hand()},
+                    "cannot reach the node: ");
 }
 
 constexpr std::array kBackupScheduleRoutes{
@@ -89,7 +89,10 @@ std::optional<schema::BackupOverview> backup_overview(const state::Tables& table
     out.error = schedule.last_run->error;
     out.warnings = schedule.last_run->warnings;
     out.storage_warning = schedule.last_run->storage_warning;
+    out.left_out = schedule.last_run->left_out;
+    out.undecided = schedule.last_run->undecided;
   }
+  out.is_node_removed = !node;
   out.is_requested = schedule.is_requested;
   out.has_clock = now >= kMinScheduleTime;
   out.next_at = schedule.next_attempt_at(now);

@@ -240,7 +240,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
-         !copy->sound_copies.empty() ||
+         !copy->sound_copies.empty() || !copy->traits.conflict.empty() ||
          (copy->is_old_copy() &&
           (!copy->is_old_copy(SetAsideReason::kReplaced) || copy->set_aside->verdict)) ||
          ((with_tasks || copy->is_absent()) && copy->state == CopyState::kBound)))

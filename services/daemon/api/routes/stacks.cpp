@@ -2,8 +2,10 @@
 // one request, and then one stream, however many services it has.
 
 #include "core/base/amount.h"
+#include "core/state/data_use.h"
 #include "services/daemon/api/access.h"
 #include "services/daemon/api/documents/release_documents.h"
+#include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/releases/release_plan.h"
 #include "services/daemon/api/routes/routes.h"
@@ -150,10 +152,19 @@ void run_one_off(const CallPtr& call) {
   });
 }
 
+void list_stack_volumes(const CallPtr& call) {
+  const state::Tables& tables = *call->cluster.tables();
+  Json list = Json::array();
+  for (const auto& copy : state::own_copies_of_stack(state::Draft(tables), call->argument(0)))
+    list.push_back(json::write(volume_overview(tables, *copy)));
+  call->reply(list);
+}
+
 constexpr std::array kStackRoutes{
     Route{"POST", "/edgeswarm/v1/releases", Access::kLinearizable, create_release},
     Route{"GET", "/edgeswarm/v1/release-progress", Access::kLinearizable, follow_release},
     Route{"GET", "/edgeswarm/v1/stacks/{}/releases", Access::kLinearizable, list_releases},
+    Route{"GET", "/edgeswarm/v1/stacks/{}/volumes", Access::kLinearizable, list_stack_volumes},
     Route{"POST", "/edgeswarm/v1/stacks/{}/rollback", Access::kManager, roll_back_stack},
     Route{"POST", "/edgeswarm/v1/stacks/{}/stop", Access::kManager, stop_or_start<false>},
     Route{"POST", "/edgeswarm/v1/stacks/{}/start", Access::kManager, stop_or_start<true>},

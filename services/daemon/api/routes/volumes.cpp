@@ -10,6 +10,7 @@
 #include "core/agent/container.h"
 #include "core/base/text.h"
 #include "core/model/label_registry.h"
+#include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
@@ -32,10 +33,13 @@ struct VolumeForm {
 };
 
 // As with Docker, tasks that have ended count while they are in the history. So do those that wait
-// to start, for example after a reboot.
+// to start, for example after a reboot. A service that names a volume uses it even without a task.
 class VolumeUsers {
  public:
-  explicit VolumeUsers(const Backends& backends) {
+  explicit VolumeUsers(const Backends& backends)
+      : self_(backends.membership.status().node), from_leader_(backends.tasks.named_volumes()) {
+    if (const state::Tables* const tables = backends.cluster.tables())
+      names_.emplace(draft_.emplace(*tables));
     for (const auto& [task, names] : backends.storage.volumes()->uses()) {
       for (const std::string& name : names) users_[name] = task;
     }
@@ -56,8 +60,24 @@ class VolumeUsers {
     return user == users_.end() ? std::nullopt : std::optional(user->second);
   }
 
+  // Returns an empty text if no service names the volume. A worker that has heard no leader takes the
+  // word of the volume's record.
+  std::string service_of(const Volume& volume) const {
+    if (draft_) {
+      const state::Ref<VolumeCopy> copy = state::copy_on(*draft_, volume.name, self_);
+      return copy ? names_->service_of(*draft_, *copy) : names_->service_of(*draft_, volume.name);
+    }
+    if (from_leader_) return label_value(*from_leader_, volume.name.c_str());
+    return volume.record.users.empty() ? std::string() : volume.record.users.back().claim.service;
+  }
+  bool is_used(const Volume& volume) const { return of(volume) || !service_of(volume).empty(); }
+
  private:
   std::map<std::string, TaskId> users_;
+  const NodeId self_;
+  const std::optional<Labels> from_leader_;
+  std::optional<state::Draft> draft_;  // These two are set on a manager.
+  std::optional<state::VolumeNames> names_;
 };
 
 // Returns the tasks of jobs that a later run on this node has followed. They are in the history, and
@@ -157,7 +177,7 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
     Json list = Json::array();
     const auto add = [&](const Volume& volume, bool is_here) {
       // Scripts remove what is dangling, so that must be on this node.
-      const bool is_dangling = is_here && !users.of(volume);
+      const bool is_dangling = is_here && !users.is_used(volume);
       if (dangling.value_or(is_dangling) == is_dangling &&
           filters.matches_pattern("name", volume.name) &&
           filters.matches_exactly("driver", kVolumeDriver) &&
@@ -241,10 +261,16 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
     // Its task waits for it, and `volume abandon` takes only named volumes.
     const bool is_missing = found.ok() && found->labels.contains(kAnonymousLabel) &&
                             found->labels.contains(ports::kMissingVolumeLabel);
-    if (const auto user = VolumeUsers(*call).of(found.ok() ? *found : Volume{name, {}, {}});
-        user && !is_missing)
+    const VolumeUsers users(*call);
+    const Volume volume = found.ok() ? *found : Volume{name, {}, {}};
+    if (const auto user = users.of(volume); user && !is_missing)
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
+    if (const std::string service = users.service_of(volume);
+        !service.empty() && !is_missing && !call->flag("force"))
+      return call->fail(
+          {Errc::kConflict, "remove " + name + ": volume is in use by service " + service +
+                                ", which has no task here now; to lose its data, add --force"});
     if (const state::Tables* const tables = call->cluster.tables()) {
       ES_REPLY_CHECK(call, state::check_not_replacement(state::Draft(*tables), name,
                                                         call->membership.status().node));
@@ -269,7 +295,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
     std::vector<std::string> names;
     for (const Volume& volume : all) {
       // Like Docker, this keeps volumes with options.
-      const bool is_kept = users.of(volume) || !volume.options.empty() || volume.set_aside ||
+      const bool is_kept = users.is_used(volume) || !volume.options.empty() || volume.set_aside ||
                            filters.excludes(volume.labels);
       const bool is_meant = takes_named == true || volume.labels.contains(kAnonymousLabel);
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
@@ -308,7 +334,7 @@ Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes)
   Json list = Json::array();
   for (const Volume& volume : volumes)
     list.emplace_back(volume_document(backends, volume))["UsageData"]["RefCount"] =
-        users.of(volume) ? 1 : 0;
+        users.is_used(volume) ? 1 : 0;
   return list;
 }
 

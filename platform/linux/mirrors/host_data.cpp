@@ -1,0 +1,151 @@
+#include "platform/linux/mirrors/host_data.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+
+#include "core/model/host_path.h"
+#include "platform/linux/mirrors/tree_walk.h"
+#include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_table.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+#include "platform/linux/volumes/copy_tree.h"
+#include "platform/linux/volumes/host_paths.h"
+
+namespace es::mirrors {
+
+namespace {
+
+// The files are unpacked under the first name, and moved into their place from the second.
+constexpr const char* kPartialName = ".edgeswarm-partial";
+constexpr const char* kCompleteName = ".edgeswarm-complete";
+
+bool is_disk_type(std::string_view type) {
+  constexpr std::array<std::string_view, 9> kOthers{
+      "proc", "sysfs", "devtmpfs", "cgroup2", "overlay", "squashfs", "autofs", "nsfs", "devpts"};
+  return !volumes::is_network_type(type) && std::ranges::count(kOthers, type) == 0;
+}
+
+std::string mount_point_of(const std::string& path, const std::vector<os::MountEntry>& mounts) {
+  std::string found;
+  for (const os::MountEntry& mount : mounts) {
+    if (is_within(path, mount.mount_point) && mount.mount_point.size() > found.size())
+      found = mount.mount_point;
+  }
+  return found;
+}
+
+bool has_files(const std::string& directory) {
+  return std::ranges::any_of(os::list_names(directory).value_or({}), [](const std::string& name) {
+    return name != "lost+found" && name != kPartialName;
+  });
+}
+
+// A name that the directory has already stays as it is.
+Status move_into_place(const std::string& complete, const std::string& directory,
+                       const std::string& only_name) {
+  ES_TRY(const os::FileHandle from, os::open_file(complete, O_RDONLY | O_DIRECTORY));
+  ES_TRY(const os::FileHandle to, os::open_file(directory, O_RDONLY | O_DIRECTORY));
+  if (only_name.empty()) ES_CHECK(volumes::copy_attributes(from.get(), to.get()));
+  os::DirectoryReader names(complete);
+  while (const dirent* one = names ? names.next() : nullptr) {
+    if (!only_name.empty() && only_name != one->d_name) continue;
+    if (renameat2(from.get(), one->d_name, to.get(), one->d_name, RENAME_NOREPLACE) != 0 &&
+        errno != EEXIST)
+      break;
+  }
+  if (errno != 0 || syncfs(to.get()) != 0)
+    return os::os_error("cannot move the files into " + directory);
+  return os::remove_tree(complete);
+}
+
+}  // namespace
+
+Result<HostData> open_host_data(const std::string& path, const std::string& data_dir,
+                                const std::string& backups_dir) {
+  ES_CHECK(volumes::check_has_disk(path));
+  std::string real = volumes::resolve_local_path(path);
+  if (real.empty()) real = normalized_path(path);  // FUSE serves local disks, too
+  const std::string own = volumes::resolve_local_path(data_dir);
+  const std::string backups = backups_dir.empty() ? "" : volumes::resolve_local_path(backups_dir);
+  if (is_system_path(real) || (!own.empty() && is_within(real, own)))
+    return unsupported("it belongs to the system");
+  if (real == backups) return unsupported("it is the directory of the backups");
+  const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
+  std::vector<std::string> hidden{own, backups};
+  const std::string mount_point = mount_point_of(real, mounts);
+  for (const os::MountEntry& mount : mounts) {
+    if (mount.mount_point == mount_point && volumes::is_network_type(mount.type))
+      return unsupported("it is on a file server");
+    if (!is_disk_type(mount.type)) hidden.push_back(mount.mount_point);
+  }
+  struct stat info{};
+  if (stat(real.c_str(), &info) != 0) return os::os_error("cannot read " + path);
+  const bool is_file = !S_ISDIR(info.st_mode);
+  if (is_file && real.substr(real.rfind('/')) != path.substr(path.rfind('/')))
+    return invalid(path + " is a link to a file with another name; bind " + real + " instead");
+  const std::string top = is_file ? layers::parent_path(real) : real;
+  ES_TRY(layers::RootedDir root, layers::RootedDir::open(top + "/."));
+  root.hide([top, is_file, real, hidden = std::move(hidden)](const std::string& inner) {
+    if (inner.empty()) return false;
+    const std::string whole = top + "/" + inner;
+    return is_file ? whole != real : is_system_path(whole) || std::ranges::count(hidden, whole) > 0;
+  });
+  const bool has_own_disk =
+      os::device_of(real) != os::device_of("/") && os::device_of(real) != os::device_of(data_dir);
+  return HostData{std::move(root), is_file, has_own_disk ? mount_point : ""};
+}
+
+Result<uint64_t> measure_tree(const layers::RootedDir& root, const std::string& spill_directory,
+                              const os::Cancellation& cancellation) {
+  constexpr uint64_t kBytesPerFile = 256;  // its records, and its entry in the index
+  uint64_t bytes = 0;
+  for (TreeWalk files(root, std::make_shared<Spill>(spill_directory));;) {
+    ES_CHECK(cancellation.check());
+    ES_TRY(const WalkedFile* const file, files.next());
+    if (file == nullptr) return bytes;
+    bytes += kBytesPerFile + static_cast<uint64_t>(std::min<int64_t>(
+                                 file->info.st_size, int64_t{file->info.st_blocks} * 512));
+  }
+}
+
+// Without its disk, the path would be a directory on the card, and the disk would later hide the files.
+Result<bool> restore_host_data(const std::string& path, bool is_file,
+                               const std::string& mount_point, layers::ByteSource& archive) {
+  const std::string directory = is_file ? layers::parent_path(path) : path;
+  const std::string name = is_file ? path.substr(directory.size() + 1) : "";
+  const std::string partial = directory + "/" + kPartialName;
+  const std::string complete = directory + "/" + kCompleteName;
+  if (const Status listed = volumes::check_has_disk(path); !listed.ok())
+    return over_limit(listed.error().message);
+  if (os::exists(complete)) {
+    ES_CHECK(move_into_place(complete, directory + "/.", name));
+    ES_CHECK(layers::skip_all(archive));
+    return true;
+  }
+  if (is_file ? os::may_exist(path) : has_files(path)) return false;
+  const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
+  if (!mount_point.empty() &&
+      std::ranges::count(mounts, mount_point, &os::MountEntry::mount_point) == 0)
+    return over_limit("it was on the disk at " + mount_point + "; mount a disk there");
+  ES_CHECK(os::make_directories(directory + "/.", 0755));
+  ES_CHECK(os::remove_tree(partial));
+  ES_CHECK(os::make_directories(partial, 0700));
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(partial));
+  if (const Status unpacked = unpack_volume(archive, root); !unpacked.ok()) {
+    static_cast<void>(os::remove_tree(partial).ok());
+    return unpacked.error();
+  }
+  ES_CHECK(os::rename_durably(partial, complete));
+  ES_CHECK(move_into_place(complete, directory + "/.", name));
+  return true;
+}
+
+}  // namespace es::mirrors

@@ -1,0 +1,103 @@
+#include "services/client/stack/stack_volumes.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/model/volume_mirror.h"
+#include "services/client/console/document.h"
+#include "services/client/console/terminal.h"
+#include "services/client/progress/wait.h"
+#include "services/client/stack/deployment.h"
+
+namespace es::client {
+
+namespace {
+
+// For a board to let go of the ended tasks, and for another to delete a mirror. It begins anew with each step.
+constexpr Duration kRemovalTimeout = seconds(30);
+
+std::string place_of(const schema::VolumeOverview& copy) { return copy.name + " on " + copy.node; }
+
+// A mirror that outlives its volume becomes an old copy, so those count, too.
+Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::string>& names) {
+  StackVolumes left;
+  for (const std::string& name : names) {
+    ES_TRY(StackVolumes copies,
+           read_as<StackVolumes>(
+               engine.get("/edgeswarm/v1/volumes/" + path_escape(name) + "/copies?prefix=1")));
+    for (schema::VolumeOverview& copy : copies) {
+      if (copy.name == name || (copy.original_name == name && !names.contains(copy.name)))
+        left.push_back(std::move(copy));
+    }
+  }
+  return left;
+}
+
+// A mirror goes only if the cluster says so while it still knows the volume.
+Status advance_removal(EngineClient& engine, const schema::VolumeOverview& copy, bool is_here) {
+  const std::string name = path_escape(copy.name);
+  if (copy.max_age_s || copy.is_failover_armed)
+    ES_CHECK(engine.post("/edgeswarm/v1/volumes/" + name + "/update",
+                         {{kMirrorLabel, "off"}, {kFailoverLabel, "off"}}));
+  if (copy.has_mirrors) return unavailable("its mirror is not deleted yet");
+  ES_CHECK(engine.remove(is_here ? "/volumes/" + name
+                                 : "/edgeswarm/v1/volumes/" + name +
+                                       query({{"node", copy.node_id.to_string()}})));
+  return {};
+}
+
+}  // namespace
+
+Result<StackVolumes> confirm_stack_volumes(const Console& console, const std::string& endpoint,
+                                           const std::string& stack, bool is_forced) {
+  ES_TRY(StackVolumes volumes,
+         read_as<StackVolumes>(EngineClient(endpoint).get(stack_path(stack) + "/volumes")));
+  if (volumes.empty()) return volumes;
+  std::ranges::sort(volumes, {}, place_of);
+  console.err(one_line("This deletes these volumes of stack " + stack + ", with all their data:") +
+              "\n");
+  for (const schema::VolumeOverview& copy : volumes) {
+    std::string line = place_of(copy) + (copy.has_options ? "; the files of its device stay" : "");
+    for (const schema::MirrorOverview& mirror : copy.mirrors)
+      line += ", and its mirror on " + mirror.node;
+    console.err("  " + one_line(line) + "\n");
+  }
+  if (!is_forced && prompt(console, "Delete them? [y/N] ", false) != "y")
+    return precondition("nothing was removed; answer y, or add --force");
+  return volumes;
+}
+
+Status remove_stack_volumes(const Console& console, EngineClient& engine,
+                            const StackVolumes& volumes) {
+  ES_TRY(const Json info, engine.get("/info"));
+  std::set<std::string> names;
+  for (const schema::VolumeOverview& copy : volumes) names.insert(copy.name);
+  std::set<std::string> removed;
+  std::vector<std::string> obstacles;
+  for (Polling poll(kRemovalTimeout); poll.next();) {
+    ES_TRY(const StackVolumes left, copies_left(engine, names));
+    if (left.empty()) return {};
+    obstacles.clear();
+    for (const schema::VolumeOverview& copy : left) {
+      const Status step =
+          removed.contains(place_of(copy))
+              ? unavailable("its node has not reported the removal")
+              : advance_removal(engine, copy,
+                                copy.node_id.to_string() == text_at(info, "/Swarm/NodeID"));
+      if (!step.ok()) {
+        obstacles.push_back(place_of(copy) + " (" + step.error().message + ")");
+        continue;
+      }
+      removed.insert(place_of(copy));
+      console.out(one_line("Removing volume " + place_of(copy)) + "\n");
+      poll.restart();
+    }
+  }
+  return unavailable("these volumes are left: " + joined_with(obstacles, ", ") +
+                     "; when their boards are there, run this command again");
+}
+
+}  // namespace es::client
