@@ -30,7 +30,7 @@ struct BackupSpec {
   std::string directory = {};     // absolute; it is never created
   uint32_t keep = kDefaultKeptBackups;  // how many complete backups stay, 1 to 1,000
   bool has_images = true;               // the loaded images are included
-  bool has_volumes = true;              // the named volumes are included
+  bool has_volumes = true;              // volumes and host directories are included
   bool has_bind_volumes = false;        // volumes with o=bind are included whatever their size
   bool allows_system_disk = false;  // the directory may be on the disk of / or of the daemon's data
 

@@ -203,6 +203,8 @@ struct VolumeCopy {
   DiscardReason discard_reason = DiscardReason::kNone;
 
   VolumeTraits traits = {};  // as its node has reported them
+  // Its last task has mounted it as an external volume, so the stack that has made it does not own it.
+  bool is_external = false;
 
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
   std::optional<PendingDemotion> demotion = {};  // only if it is abandoned
@@ -262,7 +264,8 @@ struct VolumeCopy {
       field(36, "Ancestor", &VolumeCopy::ancestor),
       field(37, "Lineage", &VolumeCopy::lineage, since(13)),
       field(38, "BarredVersions", &VolumeCopy::barred_versions, since(13)),
-      field(39, "Traits", &VolumeCopy::traits, since(13)));
+      field(39, "Traits", &VolumeCopy::traits, since(13)),
+      field(40, "External", &VolumeCopy::is_external, since(13)));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -29,6 +29,18 @@ wire::StatusReport sanitized(wire::StatusReport report) {
   return report;
 }
 
+// Returns the handlers of the messages that concern only the session.
+auto session_handlers(AgentSession& session, Step& step, const PeerIdentity& from) {
+  return Overloaded{
+      [&](const wire::Assignments& body) { session.receive(step, from.node, body); },
+      [&](const wire::SessionState& body) {
+        // A leader that has become a worker can end the session, but cannot keep it open.
+        session.receive(step, from.node,
+                        from.role == NodeRole::kManager ? body : wire::SessionState{});
+      },
+  };
+}
+
 // Returns the handlers of the events that concern only the agent.
 auto agent_handlers(agent::Agent& agent, const Step& step) {
   return Overloaded{
@@ -260,12 +272,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           [&](const wire::SessionInfo& body) {
             receive_session_info(step, sender, body, incarnation, relay);
           },
-          [&](const wire::Assignments& body) { session_.receive(step, sender, body); },
-          [&](const wire::SessionState& body) {
-            // A leader that has become a worker can end the session, but cannot keep it open.
-            session_.receive(step, sender,
-                             from.role == NodeRole::kManager ? body : wire::SessionState{});
-          },
+          session_handlers(session_, step, from),
           [&](const wire::StatusAck& body) {
             if (is_followed) agent_.acknowledged(body);
           },

@@ -120,7 +120,7 @@ std::vector<Ref<VolumeCopy>> own_copies_of_stack(const Draft& draft, const std::
   for (const Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
     if (copy->is_host_path()) continue;
     const auto owner = owner_of_kept_volume(copy->name);
-    if (copy->traits.stack == stack)
+    if (copy->traits.stack == stack && !copy->is_external)
       own.insert(copy->is_old_copy() ? copy->set_aside->original_name : copy->name);
     for (const Ref<Service>& service : draft.services()) {
       const bool is_member = label_value(service->spec.labels, kStackLabel) == stack;

@@ -28,6 +28,14 @@ bool may_tie(const Task& task, const HostPath* found) {
              [&](const std::string& one) { return normalized_path(one) == found->path; });
 }
 
+bool is_external_to(const Task& task, const VolumeCopy& copy) {
+  return !copy.traits.stack.empty() &&
+         std::ranges::any_of(task.spec->container.mounts, [&](const Mount& mount) {
+           return mount.source == copy.name &&
+                  label_value(mount.volume.labels, kStackLabel) != copy.traits.stack;
+         });
+}
+
 }  // namespace
 
 void bind_volumes(state::Draft& draft, const Service& service, const Task& task,
@@ -63,6 +71,7 @@ void bind_volumes(state::Draft& draft, const Service& service, const Task& task,
     if (task.status.state == TaskState::kAssigned && !task.is_held)
       copy.barred_versions.erase(service.spec.name);
     copy.hostname = node->description.hostname;
+    copy.is_external = is_external_to(task, copy);
     if (!copy.mirror) {
       for (const Volume& volume : state::volumes_on(draft, task, node->id, node->description)) {
         if (volume.name == name && !copy.mirror) copy.mirror = mirror_settings_of(volume.labels);

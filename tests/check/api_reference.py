@@ -107,7 +107,7 @@ def route_lists():
               for found in re.findall(r'Route\{"(\w+)",\s*"/edgeswarm/v1(.*?)",\s*(?:api::)?Access::(\w+)', path.read_text())]
     lists = dict.fromkeys(ACCESS.values(), "")
     for method, path, access in sorted(routes, key=lambda one: one[1::-1]):
-        lists[ACCESS[access]] += f"    {method} {path.replace('{}', 'NAME')}\n"
+        lists[ACCESS[access]] += f"    {method} {path.replace('{...}', '{}').replace('{}', 'NAME')}\n"
     return "## Routes\n" + "".join(f"\n{server.capitalize()} serves these:\n\n{lines}" for server, lines in lists.items())
 
 

@@ -58,7 +58,7 @@ class BackupDisk:
 
     def numbers(self):
         """Of the complete backups."""
-        return [number_of(file) for file in self.files("edgeswarm-*[Z0-9].backup") if is_complete(file)]
+        return [number_of(file) for file in self.files("edgeswarm-*[Z0-9l].backup") if is_complete(file)]
 
     @contextlib.contextmanager
     def full(self, room_bytes=0):

@@ -48,12 +48,12 @@ def destroy(*boards):
         shutil.rmtree(board.data_dir, ignore_errors=True)
 
 
-def restore(board, path, *flags, wait_s=None):
+def restore(board, path, *flags, wait_s=None, expected_status=0):
     """Restores on a board that is in no cluster, and returns all that the command has printed.
 
     `wait_s`: for surviving boards; 0 if there are none. By default, that of the command.
     """
     waiting = () if wait_s is None else ("--wait", f"{wait_s}s")
     result = board.call("restore", *key_flags(board.lab), *waiting, *flags, path, timeout=COMMAND_TIMEOUT_S)
-    assert result.returncode == 0, result.stdout + result.stderr
+    assert result.returncode == expected_status, result.stdout + result.stderr
     return result.stdout + result.stderr

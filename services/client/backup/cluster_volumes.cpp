@@ -11,6 +11,7 @@
 #include "services/client/backup/snapshot_writer.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/document.h"
+#include "services/client/engine/ssh_url.h"
 #include "services/shared/json/response.h"
 #include "services/shared/schema/volume_copy.h"
 
@@ -21,9 +22,18 @@ namespace {
 constexpr int kMeasureTimeoutMs = 3'600'000;       // The node walks through all files.
 constexpr uint64_t kMinReservedBytes = 256 << 10;  // The file must still get its end.
 
-std::string label_command(const VolumeCopy& copy, const char* value) {
-  return "`edgeswarm service update --label-add " + std::string(kBackupLabel) + "=" + copy.name +
-         "=" + value + " " + (copy.claims.empty() ? "SERVICE" : copy.claims.back().service) + "`";
+// The command replaces the label, so it repeats the service's other choices.
+std::string label_command(const state::Tables& tables, const VolumeCopy& copy, const char* value) {
+  const std::string name = copy.claims.empty() ? "SERVICE" : copy.claims.back().service;
+  const state::Ref<Service> service = state::Draft(tables).service_by_name(name);
+  const std::string label = service ? label_value(service->spec.labels, kBackupLabel) : "";
+  std::string others;
+  for (const std::string_view entry : split_nonempty(label, ',')) {
+    if (trimmed(entry.substr(0, entry.rfind('='))) != copy.name) others.append(entry).append(",");
+  }
+  return "`edgeswarm service update --label-add " +
+         shell_quoted(std::string(kBackupLabel) + "=" + others + copy.name + "=" + value) + " " +
+         name + "`";
 }
 
 // The body of a request for a snapshot: the indexes that the base has for its volumes.
@@ -113,7 +123,8 @@ Status ClusterVolumes::measure_all(Copies& directories) {
       list_omitted(*copy, size->not_saved);
     } else if (size->size_bytes > kMaxUnaskedBackupBytes && !takes_large) {
       undecided.push_back(part_for({copy}).title() + " (" + human_size(size->size_bytes) +
-                          "); choose with " + label_command(*copy, "true") + ", or with false");
+                          "); choose with " + label_command(tables_, *copy, "true") +
+                          ", or with false");
     } else {
       sizes_[copy->id] = *size;
       directories.push_back(copy);
@@ -139,7 +150,7 @@ Status ClusterVolumes::note_lack_of_room(const state::Ref<VolumeCopy>& copy) {
   const Part part = part_for({copy});
   const std::string why = "its " + human_size(sizes_.at(copy->id).size_bytes) +
                           " do not fit; use a larger disk, or leave it out with " +
-                          label_command(*copy, "false");
+                          label_command(tables_, *copy, "false");
   outcome_.left_out +=
       (outcome_.left_out.empty() ? "lacks " : "; and ") + part.title() + ": " + why;
   outcome_.lacking_room.insert(part.title());

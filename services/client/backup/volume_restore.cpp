@@ -245,7 +245,7 @@ Result<std::string> import_source(const std::string& endpoint, const RestoreSour
 Status bind_imported(const std::string& endpoint, const std::string& name, NodeId from,
                      const std::string& to, bool is_requested) {
   const std::string target =
-      "/edgeswarm/v1/restore/volumes/" + path_escape(name) +
+      "/edgeswarm/v1/restore/volumes/" + path_escape(name) + "/bind" +
       query({{"from", from.to_string()}, {"to", to}, {"requested", is_requested ? "1" : ""}});
   Result<Json> bound = EngineClient(endpoint).post(target);
   for (Polling poll(kImportReportTimeout);

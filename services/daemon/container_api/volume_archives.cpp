@@ -508,8 +508,8 @@ constexpr std::array kVolumeArchiveRoutes{
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
                refuse_empty_archive, preview_merge},
     api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},
-    api::Route{"GET", "/edgeswarm/v1/volumes/{}/size", api::Access::kAnyNode, measure_directory},
-    api::Route{"PUT", "/edgeswarm/v1/volumes/{}/import", api::Access::kAnyNode,
+    api::Route{"GET", "/edgeswarm/v1/volumes/{...}/size", api::Access::kAnyNode, measure_directory},
+    api::Route{"PUT", "/edgeswarm/v1/volumes/{...}/import", api::Access::kAnyNode,
                refuse_empty_archive, import_volume},
 };
 

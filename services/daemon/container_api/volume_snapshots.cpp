@@ -202,7 +202,7 @@ void refuse_empty_snapshot(const CallPtr& call) {
 }
 
 constexpr std::array kVolumeSnapshotRoutes{
-    api::Route{"POST", "/edgeswarm/v1/volumes/{}/snapshot", api::Access::kAnyNode,
+    api::Route{"POST", "/edgeswarm/v1/volumes/{...}/snapshot", api::Access::kAnyNode,
                refuse_empty_snapshot, take_snapshot},
 };
 

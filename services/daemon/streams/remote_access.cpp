@@ -51,9 +51,9 @@ bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view met
   };
   if (const auto* access = std::get_if<wire::VolumeAccess>(&target))
     return is("GET", "/edgeswarm/v1/volumes/{}/export", access->volume) ||
-           is("POST", "/edgeswarm/v1/volumes/{}/snapshot", access->volume) ||
-           is("GET", "/edgeswarm/v1/volumes/{}/size", access->volume) ||
-           is("PUT", "/edgeswarm/v1/volumes/{}/import", access->volume) ||
+           is("POST", "/edgeswarm/v1/volumes/{...}/snapshot", access->volume) ||
+           is("GET", "/edgeswarm/v1/volumes/{...}/size", access->volume) ||
+           is("PUT", "/edgeswarm/v1/volumes/{...}/import", access->volume) ||
            is("DELETE", "/volumes/{}", access->volume);
   const auto* access = std::get_if<wire::TaskAccess>(&target);
   if (access == nullptr)

@@ -58,8 +58,8 @@ struct ReleaseRequest {
   Labels logins;  // as in the header X-Registry-Auth, by image
   bool is_dry_run = false;
   bool is_partial = false;  // stores the contents that the request has, although others are missing
-  std::vector<std::string>
-      spared;  // the services of the profiles that are not active; none is pruned
+  // The services of the profiles that are not active. None of them is pruned.
+  std::vector<std::string> spared;
 
   static constexpr auto kFields = field_list(
       field(1, "Stacks", &ReleaseRequest::stacks), field(2, "Origin", &ReleaseRequest::origin),

@@ -122,17 +122,20 @@ void check_mirror(const VolumeOverview& volume, const Findings& found) {
 
 }  // namespace
 
+void report_conflict(const VolumeOverview& volume, const Findings& found) {
+  found.error("file-conflict",
+              "a container on " + volume.node + " has changed " +
+                  (*volume.conflict == "/bound-file" ? "its file" : *volume.conflict) +
+                  ", so the project's version has not arrived; to keep the container's, use "
+                  "`--on-conflict board`; `bundle create` has the same option",
+              "edgeswarm stack deploy --on-conflict project");
+}
+
 void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
-  if (volume.conflict)
-    found.error("file-conflict",
-                "a container on " + volume.node + " has changed " +
-                    (*volume.conflict == "/bound-file" ? "its file" : *volume.conflict) +
-                    ", so the project's version has not arrived; to keep the container's, use "
-                    "`--on-conflict board`; `bundle create` has the same option",
-                "edgeswarm stack deploy --on-conflict project");
+  if (volume.conflict) report_conflict(volume, found);
   const bool is_former_mirror = volume.set_aside == SetAsideReason::kFormerMirror;
   if (!volume.sound_copies.empty()) return report_damaged_group(volume, found);
   // A mirror that was made since has the damage, too, so it must not be promoted.

@@ -78,9 +78,9 @@ def test_both_sides_change(lab):
     for name in ("kept", "edited"):
         lab.write(f"both/{name}", "2\n")
     os.unlink(f"{lab.directory}/both/gone")
-    said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *")
+    said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *", "--on-conflict", "board")
     assert seen == ["edited:2", "kept:own", "new:own"] and "removes 1 file that ./both no longer has" in said
-    assert "./both/kept is not deployed" in said
+    assert "keeps the container's version of ./both/kept" in said
     assert deploy_and_run(lab, "c", ["./both:/d:ro"], "cd /d; grep . *")[1] == seen
     (volume,) = glob.glob(f"{lab['m1'].data_dir}/volumes/c_both-*")
     assert sorted(os.listdir(f"{volume}/replaced")) == ["edited", "gone"]

@@ -127,14 +127,15 @@ def test_volume_restore(lab):
 
 
 def test_large_difference_leads_to_a_full_file(lab):
-    """The old base stays for as long as a file needs it."""
+    """The first file is the only scheduled one, which no run by hand pushes out."""
     (lab.volume / "table").write_bytes(os.urandom(TABLE_BYTES))
-    for wanted in ({1: None, 3: 1, 4: 1}, {1: None, 4: 1, 5: None}, {5: None, 6: 5}):
+    for wanted in ({1: None, 3: 1, 4: 1}, {1: None, 4: 1, 5: None}, {1: None, 5: None, 6: 5}):
         run(lab)
         assert {number_of(file): base_of(file) for file in lab.disk.files()} == wanted
 
 
 def test_bad_base_leads_to_a_full_file(lab):
+    lab.disk.files()[0].unlink()
     damaged = lab.disk.files()[0]
     flip_a_bit(damaged)
     full = run(lab, f"{damaged.name} is damaged")

@@ -97,7 +97,7 @@ class Site:
             self.required_rows[file.name] = rows
             print(f"      {file.name}: {file.stat().st_size:,} bytes", flush=True)
         newest = list(filter(is_complete, sorted(self.archive.iterdir())))[-KEEP:]
-        assert set(map(number_of, newest)) <= set(self.disk.numbers()) <= {*map(number_of, newest), *map(base_of, files)}
+        assert set(map(number_of, newest)) <= set(self.disk.numbers()) <= {1, *map(number_of, newest), *map(base_of, files)}  # 1 is scheduled
 
 
 @contextlib.contextmanager
@@ -219,7 +219,7 @@ def test_each_backup_restores(site):
             if not is_complete(file) and "lacks volume" in read(lab, "inspect", file).stderr:
                 print(f"{name} says that it lacks the database", flush=True)
                 continue
-            restore(board, str(file), wait_s=0)
+            restore(board, str(file), wait_s=0, expected_status=0 if is_complete(file) else 1)
             board.es("node", "rm", "--force", *BOARDS)
             found = wait_for(f"the database of {name}", lambda: query(board, "SELECT number FROM readings"), 120, 0.2)
             assert rows - set(map(int, found)) == set(), name

@@ -143,6 +143,8 @@ TEST_CASE("status finds each kind of problem") {
        "mirror-set-aside", "may have data"},
       {R"({"/Volumes/0": {"Name": "db", "MoveError": "disk full"}})", "move-failed", "disk full",
        "volume move db"},
+      {R"({"/Volumes/0": {"Name": "etc", "Conflict": "/settings"}})", "!file-conflict", "/settings",
+       "--on-conflict project"},
 
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Readings": null})", "!node-down", "power"},
       {R"({"/Nodes/0/State": "down", "/Nodes/0/ShutDown": true})", "!node-down", "was shut down"},

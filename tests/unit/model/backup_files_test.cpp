@@ -10,14 +10,15 @@ namespace es {
 namespace {
 
 // "1 2/1 3/1!" is a full file and two differential ones, of which the last is incomplete. A full file has
-// 100 bytes, and a differential one 50, or with "+" 51. A file with "!!" lacks other parts.
+// 100 bytes, and a differential one 50, or with "+" 51. A file with "!!" lacks other parts, and
+// one with "m" is manual.
 std::vector<BackupFile> backup_files(std::string_view text) {
   std::vector<BackupFile> files;
   for (const std::string_view word : split_nonempty(text, ' ')) {
     const auto base = leading_number<uint32_t>(cut_at(word, '/').second);
     files.push_back({leading_number<uint32_t>(word), "", base,
                      static_cast<uint32_t>(std::ranges::count(word, '!')),
-                     base == 0 ? 100u : 50u + word.ends_with('+')});
+                     base == 0 ? 100u : 50u + word.ends_with('+'), word.ends_with('m')});
   }
   return files;
 }
@@ -26,6 +27,7 @@ TEST_CASE("the name of a backup shows its base, and any other name is the user's
   for (const char* name :
        {"000007-20270131T030000Z.backup", "000008-20270131T030000Z-base-000007.backup",
         "000007-20270131T030000Z-incomplete-004711.backup",
+        "000008-20270131T030000Z-base-000007-manual.backup",
         "1000008-19700101T000001Z-base-000007-incomplete-004711.backup"})
     CHECK(BackupFile::parse(name).value_or(BackupFile()).name() == name);
   for (const char* name :
@@ -47,6 +49,8 @@ TEST_CASE("a full file follows after 30 runs, after a large difference, and with
 
 TEST_CASE("with --keep 2, a needed base and the last complete backups stay") {
   const std::pair<const char*, const char*> cases[] = {{"1 2 3", "1 "},
+                                                       {"1 2 3m 4m 5m", "3 "},
+                                                       {"1 2m 3 4", "2 1 "},
                                                        {"1! 2/1! 3/1! 4/1!! 5!! 6/5!!", "4 2 "},
                                                        {"1! 3/1! 5!! 6/5", "3 1 "},
                                                        {"1 2/1 3/1 4/1", "2 "},

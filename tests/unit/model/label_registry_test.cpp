@@ -62,6 +62,7 @@ TEST_CASE("docs/guide/reference/labels.md lists each label") {
        "`true`: a task that edgeswarm or a shutdown has stopped starts again"},
       {"affinity", "the replicated services with the same value run on one node"},
       {"binds", "`shared`: its bind mounts are the same on all nodes, and tie it to none"},
+      {"backup", "what [backups leave out](../data/backup.md#leave-data-out)"},
       {"depends-on", "as `--depends-on`"},
       {"devices", "as `--device`; see [devices](../run/containers.md#devices-and-privileges)"},
       {"shared-devices", "as `--shared-device`"},
@@ -104,6 +105,7 @@ TEST_CASE("docs/guide/reference/labels.md lists each label") {
       {"stack.former-name", kInternal},
       {"volume.single-file", kInternal},
       {"volume.project-files", kInternal},
+      {"volume.target", kInternal},
   };
   constexpr const char* kPlaces[] = {"container", "service",          "cluster", "node",
                                      "network",   "secret or config", "volume"};

@@ -180,6 +180,11 @@ Status restore_from_volumes(const Call& call, const std::vector<std::string>& wo
 
 }  // namespace
 
+static const char* scope_text(const backup::Selection& selection) {
+  if (selection.has_volumes) return selection.has_images ? "" : ", without images";
+  return selection.has_images ? ", without volumes" : ", without images and volumes";
+}
+
 Result<int> backup_create(Call& call) {
   std::string key_file;
   std::string directory;
@@ -244,10 +249,8 @@ Result<int> backup_create(Call& call) {
     ES_CHECK(keep_unless_of_same_cluster(call.console, paths[0], path, passphrase.view()));
   if (replaces)
     ES_CHECK(os::rename_durably(path, path.starts_with('/') ? paths[0] : "./" + paths[0]));
-  const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
-                            : selection.has_images ? ", without volumes"
-                                                   : ", without images and volumes";
-  call.console.err(backup::paragraph(call.console, "Wrote " + named(paths[0]) + scope + "."));
+  call.console.err(
+      backup::paragraph(call.console, "Wrote " + named(paths[0]) + scope_text(selection) + "."));
   if (!directory.empty()) call.console.err("It has no images or volumes of other boards.\n");
   return kExitSuccess;
 }

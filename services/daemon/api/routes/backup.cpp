@@ -176,9 +176,10 @@ constexpr std::array kBackupRoutes{
     Route{"POST", "/edgeswarm/v1/restore", Access::kAnyNode, refuse_empty_restore, upload_state},
     Route{"GET", "/edgeswarm/v1/restore", Access::kLinearizable, show_restore},
     Route{"POST", "/edgeswarm/v1/restore/nodes/{}", Access::kManager, replace_lost_node},
-    Route{"POST", "/edgeswarm/v1/restore/volumes/{}/plan", Access::kLinearizable,
+    Route{"POST", "/edgeswarm/v1/restore/volumes/{...}/plan", Access::kLinearizable,
           plan_restored_volume},
-    Route{"POST", "/edgeswarm/v1/restore/volumes/{}", Access::kManager, bind_restored_volume},
+    Route{"POST", "/edgeswarm/v1/restore/volumes/{...}/bind", Access::kManager,
+          bind_restored_volume},
     Route{"POST", "/edgeswarm/v1/restore/finish", Access::kManager, end_restore},
 };
 
