@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/task_volumes.h"
+#include "core/state/constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/releases.h"
 #include "core/state/reservations.h"
@@ -19,6 +20,13 @@ bool is_spread(const Draft& draft, const Service& service) {
   return !releases.empty() && std::ranges::any_of(releases.back()->services, [&](const auto& spec) {
     return spec.name == service.spec.name && slot_count_of(spec.mode) > 1;
   });
+}
+
+// A task that a new constraint sends away is no home for its successor. Its anonymous volumes hold it.
+bool must_leave(const Draft& draft, const Service& service, const Task& task) {
+  const Ref<Node> node = draft.node(task.node_id);
+  return node && !task.status.container.has_kept_volumes &&
+         !meets_constraints(service.spec.task->placement.constraints, *node);
 }
 
 }  // namespace
@@ -104,6 +112,7 @@ NodeId affinity_node(const Draft& draft, NamedSpec member) {
     for (const Ref<Task>& task : draft.tasks_of_service(service->id)) {
       if (!holds_reservation(*task) || task->desired_state > TaskState::kComplete) continue;
       if (has_guest && !has_affinity(draft, *task)) continue;  // An update is about to replace it.
+      if (must_leave(draft, *service, *task)) continue;
       if (!first || precedes(*task, *first)) first = task;
     }
   }

@@ -31,6 +31,7 @@ std::vector<std::string> complete_env(std::vector<std::string> env, const Bundle
     });
     env.push_back(added);
   }
+  std::erase(env, "HOME=");  // Docker fills an empty value in, too.
   if (std::ranges::none_of(env, [](const std::string& one) { return one.starts_with("HOME="); }))
     env.push_back("HOME=" + info.user.home);
   return env;

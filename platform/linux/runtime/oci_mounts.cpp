@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "core/model/volume.h"
+#include "platform/linux/layers/rooted_dir.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_devices.h"
 #include "platform/linux/runtime/secret_mounts.h"
 
@@ -73,6 +76,27 @@ Status check_target(const Mount& mount) {
   if (mount.target.starts_with('/') && mount.target != "/" && !escapes_root) return {};
   return invalid("invalid mount target \"" + mount.target +
                  "\": it must be an absolute path below /");
+}
+
+// Follows the links of the image that lead nowhere, because crun mounts nothing at such a link. They are
+// resolved inside the container's root. The OCI runtime resolves all other links, and refuses a loop.
+std::string without_dangling_links(const layers::RootedDir& root, std::string target) {
+  constexpr int kMaxLinks = 40;  // as in path_resolution(7)
+  for (int links = 0; links < kMaxLinks; ++links) {
+    std::string missing;
+    std::string existing = target.substr(1);
+    std::optional<std::string> parent = root.real_path(existing);
+    for (; !parent && !existing.empty(); parent = root.real_path(existing))
+      missing = std::exchange(existing, layers::parent_path(existing));
+    if (!parent || missing.empty()) break;
+    const std::string name = missing.substr(missing.rfind('/') + 1);
+    const std::string link = os::link_target(root.descriptor(), "./" + *parent + "/" + name);
+    const Result<std::string> resolved =
+        layers::RootedDir::clean(link.starts_with('/') ? link : *parent + "/" + link);
+    if (link.empty() || !resolved.ok()) break;
+    target = normalized_path(*resolved + target.substr(missing.size() + 1));
+  }
+  return target;
 }
 
 Texts tmpfs_options(const Mount& mount) {
@@ -148,9 +172,14 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
     entries.push_back({{MountType::kBind, secret_mount_source(info.directory, config.files, i),
                         config.files[i].path, true},
                        true});
-  std::ranges::stable_sort(entries, {}, [](const Entry& entry) {
-    return std::ranges::count(normalized_path(entry.mount.target), '/');
-  });
+  const Result<layers::RootedDir> root = layers::RootedDir::open(config.rootfs);
+  for (auto& [mount, is_bundle_file] : entries) {
+    ES_CHECK(check_target(mount));
+    mount.target = normalized_path(mount.target);
+    if (root.ok() && !is_bundle_file) mount.target = without_dangling_links(*root, mount.target);
+  }
+  std::ranges::stable_sort(
+      entries, {}, [](const Entry& entry) { return std::ranges::count(entry.mount.target, '/'); });
   out.begin_array("mounts");
   write_docker_mounts(out, config, info);
   std::vector<BindSource> sources;

@@ -11,6 +11,7 @@
 #include "core/model/job_schedule.h"
 #include "platform/linux/mirrors/copy_time.h"
 #include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/real_time_clock.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/member/current_member.h"
@@ -27,7 +28,13 @@ constexpr Duration kSettlingGracePeriod = minutes(2);
 // Above the drift of years. A chip without a battery starts in 1970 or 2000.
 constexpr Duration kMaxClockChipError = hours(24);
 
+// A Pi 5 shows a few millivolts without a battery, and a coin cell has 3 V.
+constexpr uint32_t kMinBatteryMicrovolts = 1'000'000;
+
+// A chip without a battery has the right time only until the next power cut, so it is no source.
 bool has_working_clock_chip() {
+  const auto battery = os::read_small_file("/sys/class/rtc/rtc0/battery_voltage");
+  if (battery.ok() && leading_number<uint32_t>(*battery) < kMinBatteryMicrovolts) return false;
   const WallTime chip = os::read_real_time_clock().value_or(WallTime());
   return chip >= kMinScheduleTime && std::abs((chip - os::wall_now()).ns) < kMaxClockChipError.ns;
 }
