@@ -32,6 +32,13 @@ bool may_mount(const Service& service, const Mount& mount, const VolumeCopy& cop
          std::ranges::count(copy.claims, service.spec.name, &VolumeClaim::service) > 0;
 }
 
+bool is_mounted(const Draft& draft, const VolumeCopy& copy) {
+  return std::ranges::any_of(draft.services(), [&](const Ref<Service>& service) {
+    return std::ranges::any_of(service->spec.task->container.mounts,
+                               [&](const Mount& one) { return may_mount(*service, one, copy); });
+  });
+}
+
 // Returns the sources and the targets by which the labels of the service may mean the copy.
 std::vector<std::string> names_in(const Service& service, const VolumeCopy& copy) {
   std::vector<std::string> names;
@@ -95,6 +102,7 @@ std::string why_not_saved(const Draft& draft, const VolumeCopy& copy) {
   if (copy.traits.is_nfs) return "it is on NFS";
   if (copy.state == CopyState::kExempt) return "it is a cache, or no container has written to it";
   if (copy.is_host_path() && is_system_path(copy.name)) return "it belongs to the system";
+  if (copy.is_host_path() && !is_mounted(draft, copy)) return "no service mounts it";
   if (backup_choice(draft, copy) == false)
     return "the label " + std::string(kBackupLabel) + " says so";
   if (copy.state == CopyState::kUnbound && owner_of_kept_volume(copy.name)) {

@@ -27,7 +27,7 @@ def read(lab, command, *words, **options):
 
 def extract(lab, path, volume):
     """Returns the open archive of the volume."""
-    archive = f"{lab.directory}/{volume}.tar"
+    archive = f"{lab.directory}/{os.path.basename(volume)}.tar"
     result = read(lab, "extract", path, volume, archive)
     assert result.returncode == 0, result.stderr
     return tarfile.open(archive)

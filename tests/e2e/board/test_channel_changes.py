@@ -46,7 +46,7 @@ class Series:
 
     def stack(self, name, **more):
         service = {"image": "busybox", "command": SLEEPER[1:], "volumes": ["data:/data"], "stop_grace_period": "0s", **more}
-        return f"--stack={name}=" + self.lab.write("stack.json", json.dumps({"services": {"a": service}, "volumes": {"data": {}}}))
+        return f"--stack={name}=" + self.lab.write("project/stack.json", json.dumps({"services": {"a": service}, "volumes": {"data": {}}}))
 
     def tick(self, on="m1", code=0):
         """Returns the sequence that runs after one run of the timer."""

@@ -23,7 +23,7 @@ def board(lab):
 
 def deploy(board, name, services, *flags, **top):
     services = {key: {"image": "busybox", "command": "sleep 1d", "stop_grace_period": "0s", **one} for key, one in services.items()}
-    result = board.call("stack", "deploy", *flags, "-c", board.lab.write("c.yaml", json.dumps({"services": services, **top})), name)
+    result = board.call("stack", "deploy", *flags, "-c", board.lab.write("project/c.yaml", json.dumps({"services": services, **top})), name)
     return result.returncode, result.stdout + result.stderr
 
 
@@ -32,7 +32,7 @@ def on(board, **keys):
 
 
 def test_second_replica_sees_the_files_and_leaves_the_others_alone(lab, board):
-    lab.write("app.env", 'PASSWORD="correct horse"\n')
+    lab.write("project/app.env", 'PASSWORD="correct horse"\n')
 
     def with_replicas(count):
         web = {"volumes": ["uploads:/uploads"], "deploy": {"replicas": count, **QUICKLY}}
@@ -93,8 +93,8 @@ def test_not_created(lab, board, source, bind):
 
 
 def test_files_stay_on_managers(lab, board):
-    lab.write("private/blob", os.urandom(2 << 20))
-    lab.write("private/passwords", "door-4711")
+    lab.write("project/private/blob", os.urandom(2 << 20))
+    lab.write("project/private/passwords", "door-4711")
     on_managers = {"placement": {"constraints": ["node.role==manager"]}}
     assert deploy(board, "p", {"a": {"volumes": ["./private:/p"], "deploy": on_managers}})[0] == 0
     expect_unchanged("the worker's images", lambda: lab["w1"].es("image", "ls", "-q"), 3)

@@ -16,7 +16,7 @@ def deploy_args(lab, name, **services):
               "deploy": {"update_config": {"monitor": "1s"}}}
     os.makedirs(f"{lab.directory}/marks", exist_ok=True)
     text = json.dumps({"services": {key: {**common, **one} for key, one in services.items()}})
-    return "stack", "deploy", "-c", lab.write("stack.yaml", text), name
+    return "stack", "deploy", "-c", lab.write("project/stack.yaml", text), name
 
 
 def test_order(lab):

@@ -54,7 +54,7 @@ def manager(lab):
         "swarm": {"image": "busybox", "command": SERVER,
                   "deploy": {"replicas": 1, "labels": [*route("swarm"), "traefik.http.services.swarm.loadbalancer.server.port=80"]}},
     }
-    manager.es("stack", "deploy", "-d", "-c", lab.write("compose.yaml", json.dumps({"services": services})), "site", timeout=120)
+    manager.es("stack", "deploy", "-d", "-c", lab.write("project/compose.yaml", json.dumps({"services": services})), "site", timeout=120)
     return manager
 
 

@@ -144,5 +144,5 @@ def test_missing_absolute_path(lab):
     """The directory is created for a service that was written for Compose."""
     path = f"{lab.directory}/absolute/new"
     app = {"image": "busybox", "command": "touch /data/made", "restart": "no", "volumes": [f"{path}:/data"]}
-    lab["m1"].es("stack", "deploy", "-d", "-c", lab.write("stack.yaml", json.dumps({"services": {"app": app}})), "a")
+    lab["m1"].es("stack", "deploy", "-d", "-c", lab.write("project/stack.yaml", json.dumps({"services": {"app": app}})), "a")
     wait_for("the task's file", lambda: os.path.exists(f"{path}/made"), 30)

@@ -23,6 +23,8 @@ def test_unused_import_of_another_replica(lab):
     wait_for("the survivor", lambda: manager.get("/edgeswarm/v1/restore").get("Confirmed") == ["w1"], 60)
     manager.es("volume", "import", "--node", "n1", "db", archive)
     wait_for("the record of the import", lambda: len(manager.get("/edgeswarm/v1/volumes/db/copies")) == 3)
-    assert "Restored volume db of m1" not in restore(manager, path, wait_s=0)
-    (name,) = (one for one in manager.es("volume", "ls", "-q").split() if one.startswith("db.from-"))
-    assert copies_of(lab, name) == {"n1": ["m1"]}
+    assert "volume db of m1 waits for a board" in restore(manager, path, wait_s=0, expected_status=1)
+    first.power_on()
+    first.es("join", manager.es("join-token", "-q", "worker"))
+    assert "Restored volume db of m1 to m1" in restore(manager, path, wait_s=0)
+    assert copies_of(lab, "db")["m1"] == ["m1"]

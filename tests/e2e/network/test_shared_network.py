@@ -46,7 +46,7 @@ def deploy(manager, **guest):
                         "deploy": {"placement": {"constraints": ["node.hostname==w1"]}}, **guest},
                 "peer": {"command": "httpd -f -h /etc"}}
     services = {name: {"image": "busybox", "init": True, "command": "sleep 1d", **one} for name, one in services.items()}
-    return manager.call("stack", "deploy", "-c", manager.lab.write("c.yaml", json.dumps({"services": services})), "s")
+    return manager.call("stack", "deploy", "-c", manager.lab.write("project/c.yaml", json.dumps({"services": services})), "s")
 
 
 def answers(manager):
@@ -133,7 +133,7 @@ def test_owner_cannot_lead_its_guest_to_a_read_only_file(lab, manager, target):
                         "healthcheck": {"test": "test -e /ready", "interval": "1s", "retries": 60}},
                 "app": {**confined, "image": "busybox", "network_mode": "service:vpn", "command": "sh -c 'echo changed >/etc/hosts'",
                         "depends_on": {"vpn": {"condition": "service_healthy"}}}}
-    manager.es("stack", "deploy", "-d", "-c", lab.write("c.yaml", json.dumps({"services": services})), "s")
+    manager.es("stack", "deploy", "-d", "-c", lab.write("project/c.yaml", json.dumps({"services": services})), "s")
     wait_for("the refusal", lambda: any("is a link" in task["Status"].get("Err", "") for task in manager.tasks("s_app")), 40)
     assert marker.read_text() == "unchanged"
     manager.es("stack", "rm", "s")
@@ -144,6 +144,6 @@ def test_guest_only_reads_what_its_owner_has_mounted(lab, manager):
     hosts.chmod(0o644)
     services = {"vpn": {"image": "busybox", "init": True, "command": "sleep 1d", "volumes": [f"{hosts}:/etc/hosts:ro"]},
                 "app": {"image": "busybox", "init": True, "command": "sleep 1d", "network_mode": "service:vpn"}}
-    manager.es("stack", "deploy", "-c", lab.write("c.yaml", json.dumps({"services": services})), "t")
+    manager.es("stack", "deploy", "-c", lab.write("project/c.yaml", json.dumps({"services": services})), "t")
     assert manager.es("exec", "t_app", "cat", "/etc/hosts") == "192.0.2.7 printer"
     assert "Read-only file system" in manager.call("exec", "t_app", "sh", "-c", "echo changed >/etc/hosts").stderr

@@ -73,9 +73,9 @@ def test_backup(lab):
     lab.disk.mount()
     follow_advice(board, "backup-failed")
     (line,) = site_findings(board, "backup")
-    assert line.startswith("note") and f"without directory {lab.host_directory}" in line
+    assert line.startswith("ok"), line
     volumes = board.get("/edgeswarm/v1/overview?tasks=1")["Volumes"]
-    assert [one["Name"] for one in volumes if one.get("InBackup")] == ["certs"]
+    assert {one["Name"] for one in volumes if one.get("InBackup")} == {"certs", lab.host_directory}
     board.es("backup", "run")
     lab.disk.files()[0].unlink()
     board.es("backup", "run")

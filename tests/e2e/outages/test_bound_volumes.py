@@ -102,7 +102,7 @@ def test_existing_copies(lab):
     make_busy(lab, "w2")
     create(lab, "old", *mount("old"), *RECORDER)
     wait_for_pending(lab["m1"], "old", "old", "w1", "w2")
-    lab["w1"].es("volume", "rm", "old")
+    lab["w1"].es("volume", "rm", "--force", "old")
     wait_for_copies(lab, "old", w2="opened")
 
 

@@ -37,7 +37,7 @@ def boot_without_disk(board):
 
 def deploy(lab, stack, services, *flags, **more):
     common = {"image": "busybox", "command": "sleep 1d", "init": True}
-    path = lab.write(f"{stack}.json", json.dumps({"services": {name: {**common, **one} for name, one in services.items()}, **more}))
+    path = lab.write(f"project/{stack}.json", json.dumps({"services": {name: {**common, **one} for name, one in services.items()}, **more}))
     lab["m1"].es("stack", "deploy", *flags, "-c", path, stack)
 
 

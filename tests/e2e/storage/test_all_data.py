@@ -87,7 +87,7 @@ def test_a_directory_that_does_not_fit_costs_no_other_data(lab):
     assert read(lab, "inspect", str(file)).returncode == 1
     # The second command must not undo the first.
     for _ in ("films", "photos"):
-        board.es(*commands_in(wait_problem(board, "backup-failed")["Message"])[0], "--detach")
+        board.es(*commands_in(wait_problem(board, "backup-failed")["Cause"])[0], "--detach")
         made = board.call("backup", "run", timeout=120)
     assert made.returncode == 0 and ("backup-failed", "") not in problems(board), made
     assert sum("left out" in line for line in inspect(lab, str(disk.files()[-1]))) == 2
@@ -101,11 +101,11 @@ def test_the_removal_of_the_board_with_the_disk_is_reported(lab):
     directory = lab.write("w1-usb/readme", "").rpartition("/")[0]
     board.es("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", directory, "--allow-system-disk", "--no-images", YEARLY, timeout=120)
     board.es("service", "rm", "far")
-    board.es("volume", "abandon", "--force", str(lab.host["far"]))
+    assert "no service mounts it" in " ".join(board.call("backup", "create", *key_flags(lab), f"{lab.directory}/later.backup").stderr.split())
     lab["w1"].power_off()
     removed = board.call("node", "rm", "--force", "w1")
     assert removed.returncode == 0 and "has the disk of the backups" in " ".join((removed.stdout + removed.stderr).split()), removed
-    assert "was removed" in problems(board)["backup-failed", ""]["Message"]
+    assert "was removed" in problems(board)["backup-failed", ""]["Cause"]
 
 
 def test_a_restore_fills_empty_directories_and_spares_those_with_files(lab):

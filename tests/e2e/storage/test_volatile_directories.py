@@ -52,7 +52,7 @@ def test_reboot_of_a_stopped_stack(lab):
     common = {"image": "busybox", "command": "sleep 1d", "init": True, "restart": "no"}
     services = {name: {**common, "volumes": volumes} for name, volumes in binds.items()}
     services["app"]["tmpfs"] = "/owned:uid=1000"
-    manager.es("stack", "deploy", "-c", lab.write("c.yaml", json.dumps({"services": services})), "site")
+    manager.es("stack", "deploy", "-c", lab.write("project/c.yaml", json.dumps({"services": services})), "site")
     ties = str(manager.get("/edgeswarm/v1/overview?tasks=1")["Volumes"])
     assert "/run/disk/data" in ties and "/run/frames" not in ties
     manager.es("stack", "stop", "site")
