@@ -61,6 +61,7 @@ class Life:
             self.deploy()
         except Failed:
             self.directories[service] = old  # as the refusal advises
+            self.deploy()
             raise
 
     def take(self, event, service):
