@@ -128,7 +128,9 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
     is_recorded = true;
     // The first texts of a fault say little, and the last ones describe the recovery.
     const bool is_young = observation.now - sighting.first_at <= kDefaultAlertDelay + kHoldDownTime;
-    if (is_first && record.deliveries.empty() && (is_young || record.level < problem.level))
+    // A node that returns is alive before it is connected, which is not why it was down.
+    const bool is_refined = is_young && record.kind != "node-down";
+    if (is_first && record.deliveries.empty() && (is_refined || record.level < problem.level))
       copy_texts(problem, record);
     record.level = std::max(record.level, problem.level);
   }

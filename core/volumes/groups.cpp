@@ -87,8 +87,9 @@ std::vector<std::string> mirror_warnings(const ServiceSpec& spec) {
   if (mirror_settings_of(spec.labels).value_or(MirrorSettings()) == MirrorSettings()) return {};
   if (!spec.mode.replicated)
     return {
-        "only the volumes of a replicated service get a mirror from its labels; use `edgeswarm "
-        "volume update`"};
+        "`mirror` and `failover`, in x-edgeswarm or as labels, count only for a replicated "
+        "service; "
+        "set them on the volume, or use `edgeswarm volume update`"};
   std::vector<std::string> warnings;
   const bool keeps_anonymous = has_compose_defaults(*spec.task) && slot_count_of(spec.mode) <= 1;
   for (const Mount& mount : spec.task->container.mounts) {

@@ -172,6 +172,14 @@ ROWS = (
         "An alias in `links` resolves for all services that share a network with its target.",
         "It becomes an alias of the target, which they reach by its name anyway.",
         lambda one: "links" not in one.keys and shared_networks(one)),
+    Row("not drawn", "Unquoted values such as `True`, `1.10` and `0755` reach a task as typed. Compose passes `true`, `1.1` and `493`.",
+        "A version or a password must not change because it looks like a number."),
+    Row("not drawn", "A default without a variable is taken literally, so `${A:-a$$b}` keeps both dollars.",
+        "Such a default is often the hash of a password, and Docker's client keeps it, too."),
+    Row("not drawn", "A duration in days or weeks, such as `interval: 1d`, is refused.",
+        "Durations are those of Docker's flags. Write `24h`."),
+    Row("not drawn", "A file with several YAML documents is refused.", "Each file is one document. Name several files with `-c`."),
+    Row("not drawn", "A dot in the name of a service is refused.", "The name is one label in DNS, and `app.2` names a replica."),
 )
 
 

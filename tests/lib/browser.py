@@ -1,5 +1,6 @@
-"""A Browser: headless Chromium with one page, controlled through its DevTools protocol on a pipe."""
+"""A Browser: headless Chromium with one page at a time, controlled through its DevTools protocol on a pipe."""
 import base64
+import contextlib
 import json
 import os
 import select
@@ -38,6 +39,15 @@ class Browser:
     def close(self):
         os.killpg(self._process.pid, signal.SIGKILL)
         self._process.communicate()
+
+    @contextlib.contextmanager
+    def window(self, url):
+        """Opens another window of this browser, and yields a Window for it."""
+        target = self.call("Target.createTarget", url=url, newWindow=True)["targetId"]
+        try:
+            yield Window(self, self.call("Target.attachToTarget", targetId=target, flatten=True))
+        finally:
+            self.call("Target.closeTarget", targetId=target)
 
     def call(self, method, **parameters):
         self._last_id += 1
@@ -93,3 +103,18 @@ class Browser:
         shot = self.call("Page.captureScreenshot", captureBeyondViewport=True, clip={**size, "scale": 1})
         with open(path, "wb") as file:
             file.write(base64.b64decode(shot["data"]))
+
+
+class Window:
+    """Has the methods of its Browser, for another page."""
+    def __init__(self, browser, session):
+        self._browser, self._session = browser, session
+
+    def __getattr__(self, name):
+        def method(*args, **options):
+            own, self._browser._session = self._browser._session, self._session
+            try:
+                return getattr(self._browser, name)(*args, **options)
+            finally:
+                self._browser._session = own
+        return method

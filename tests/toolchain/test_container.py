@@ -207,10 +207,13 @@ def test_real_quick_tier(host):
 
 
 @pytest.mark.parametrize("host", ("podman",), indirect=True)
-def test_real_package(host):
-    host.run(host.dev, "package", "--arch", "arm64")
-    fields = host.run("dpkg-deb", "--field", host.checkout / "build/packages/edgeswarm_arm64.deb")
+def test_real_install(host):
+    prefix = host.checkout.parent / "prefix"
+    package = prefix / "share/edgeswarm/edgeswarm_arm64.deb"
+    host.run(host.dev, "install", "--prefix", prefix)
+    assert "edgeswarm" in host.run(prefix / "bin/edgeswarm", "--version")
+    fields = host.run("dpkg-deb", "--field", package)
     assert "Architecture: arm64\n" in fields
-    files = subprocess.check_output(["dpkg-deb", "--fsys-tarfile", host.checkout / "build/packages/edgeswarm_arm64.deb"])
+    files = subprocess.check_output(["dpkg-deb", "--fsys-tarfile", package])
     assert git(ROOT, "rev-parse", "HEAD")[:7].encode() in files, "git in the container cannot read the repository"
     expect_nothing_left(host)

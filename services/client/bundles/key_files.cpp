@@ -7,6 +7,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/shared/bundle/manifest.h"
 
 namespace es::client::bundles {
@@ -42,10 +43,11 @@ Status write_public_key(const std::string& path, const crypto::PrivateKey& key) 
 
 Result<std::string> read_public_key(const std::string& source) {
   if (is_digest(source)) return source;
-  ES_TRY(const std::string text, os::read_file(source, os::kSmallFileBytes));
-  if (text.find("PRIVATE KEY-----") != text.npos || crypto::PrivateKey::parse(text).ok())
+  ES_TRY(const std::string bytes, os::read_file(source, os::kSmallFileBytes));
+  if (bytes.find("PRIVATE KEY-----") != bytes.npos || crypto::PrivateKey::parse(bytes).ok())
     return invalid(source + " is a private key; give only its public part, " + source +
                    ".pub, or the digest that `edgeswarm bundle key` prints");
+  ES_TRY(const std::string text, os::plain_text(bytes, source));
   if (const std::string digest = digest_of_public_pem(trimmed(text)); !digest.empty())
     return digest;
   const auto [setting, value] = cut_at(text, '=');
@@ -57,7 +59,7 @@ Result<std::string> read_public_key(const std::string& source) {
 }
 
 Result<bundle::KeyList> read_key_list(const std::string& path) {
-  ES_TRY(const std::string text, os::read_file(path, kMaxKeyListBytes));
+  ES_TRY(const std::string text, os::read_text_file(path, kMaxKeyListBytes));
   auto list = bundle::parse_key_list(trimmed(text), "");
   if (list.ok()) return list;
   return corrupt(path + " is not a key list, or is damaged; `edgeswarm bundle key-list` makes one");

@@ -195,7 +195,7 @@ static Status pack_stack(const Console& console, const std::string& name,
                          std::vector<Content>& contents) {
   ES_TRY(compose::Project project,
          compose::load_project(options.files.at(name), name, options.env_files));
-  const PrivateValues private_values(project, options.env_files);
+  const PrivateValues private_values(project);
   BindOptions binds = options.binds;
   binds.signing_key = os::read_small_file(key_file).value_or("");
   ES_TRY(const auto objects, plan_with_warnings(console, project, binds));

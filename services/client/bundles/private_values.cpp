@@ -7,6 +7,7 @@
 #include "core/base/text.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/compose/dotenv.h"
 #include "services/client/console/document.h"
 #include "services/client/stack/bind_sources.h"
@@ -55,10 +56,9 @@ std::string remedy() {
 
 }  // namespace
 
-PrivateValues::PrivateValues(const compose::Project& project,
-                             const std::vector<std::string>& env_files)
+PrivateValues::PrivateValues(const compose::Project& project)
     : project_(project), document_(project.document) {
-  for (const std::string& path : env_files)
+  for (const std::string& path : project.env_files)
     contents_.push_back(os::read_file(path, compose::kMaxFileBytes).value_or(""));
   contents_.push_back(os::read_file(project.absolute(".env"), compose::kMaxFileBytes).value_or(""));
   for (const char* section : {"services", "jobs"}) {
@@ -103,7 +103,8 @@ const Value* PrivateValues::find_in_service(const Value& service, bool builds) c
     if (!trimmed(read_listed_file(entry)).empty()) return &entry;
   }
   for (const Value& entry : service["label_file"].children) {
-    const auto parse = [text = read_listed_file(entry)](const compose::Variables& outer) {
+    const auto parse = [text = os::plain_text(read_listed_file(entry), "").value_or("")](
+                           const compose::Variables& outer) {
       compose::Variables parsed;
       std::vector<std::string> warnings;
       (void)compose::parse_dotenv(text, "", outer, parsed, warnings);

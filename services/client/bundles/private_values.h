@@ -14,7 +14,7 @@ constexpr const char* kPublicValuesFlag = "--public-env";
 class PrivateValues {
  public:
   // `project` must not be planned yet, and outlives this object. `env_files`: those of --env-file.
-  PrivateValues(const compose::Project& project, const std::vector<std::string>& env_files);
+  explicit PrivateValues(const compose::Project& project);
 
   // Checks the planned stack. A value that only chooses an image, a port or a path is public.
   // `builds`: the bundle has the images of the key `build`. Errors: kInvalid, which names the place,

@@ -8,6 +8,7 @@
 #include "core/model/site.h"
 #include "platform/linux/crypto/hpke.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/console/document.h"
 #include "services/shared/json/write.h"
@@ -26,7 +27,7 @@ Result<Recipient> read_recipient(const std::string& text) {
     ES_CHECK(check_site_name(text));
     return Recipient{text, ""};
   }
-  ES_TRY(const std::string line, os::read_file(text, kMaxRecipientBytes));
+  ES_TRY(const std::string line, os::read_text_file(text, kMaxRecipientBytes));
   Result<Recipient> site = Recipient::parse(line);
   if (!site.ok()) return prefixed("the file ", site.error());
   return site;

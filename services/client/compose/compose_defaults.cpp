@@ -16,15 +16,15 @@ namespace es::client::compose {
 namespace {
 
 // Returns the first key of the service that Docker Compose does not act on; null if there is none.
-// The keys that tune a release or schedule a job do not count, because our own guide teaches them.
+// The keys that tune a release, place a task or schedule a job do not count, because our own guide
+// teaches them.
 const Value* find_swarm_key(const Value& service) {
   const Value& deploy = service["deploy"];
   const auto is_foreign = [](const Value& label) { return !label.key.starts_with("edgeswarm."); };
-  if (deploy["mode"] && deploy["mode"].text != "replicated" &&
+  if (deploy["mode"] && deploy["mode"].text != "replicated" && deploy["mode"].text != "global" &&
       deploy["labels"].find(kScheduleLabel) == nullptr)
     return &deploy["mode"];
   if (std::ranges::any_of(deploy["labels"].children, is_foreign)) return &deploy["labels"];
-  if (deploy["placement"]) return &deploy["placement"];
   return deploy["endpoint_mode"] ? &deploy["endpoint_mode"] : nullptr;
 }
 

@@ -10,9 +10,9 @@
 
 namespace es::client::compose {
 
-// Adds the variables of `text` to `parsed`. References are looked up in `outer`, and then in
-// `parsed`; a name without a value is copied from `outer`. `file` is the name in messages. Errors:
-// kInvalid.
+// Adds the variables of `text`, an os::plain_text(), to `parsed`. References are looked up in `outer`,
+// and then in `parsed`; a name without a value is copied from `outer`. `file` is the name in messages.
+// Errors: kInvalid, for each line that it cannot read, because a default would replace its value.
 Status parse_dotenv(std::string_view text, const std::string& file, const Variables& outer,
                     Variables& parsed, std::vector<std::string>& warnings);
 

@@ -1,6 +1,7 @@
 #include "services/client/compose/imports.h"
 
 #include <algorithm>
+#include <map>
 #include <span>
 
 #include "core/base/text.h"
@@ -19,6 +20,8 @@ constexpr int kMaxImportDepth = 16;
 // Bounds time and memory if files and services are imported many times over: 32 times
 // kMaxFileBytes.
 constexpr size_t kMaxImportedBytes = 32 << 20;
+// Bounds the time, because each included project has its own variables. The error message names this limit.
+constexpr int kMaxIncludes = 256;
 
 std::span<const Value> one_or_many(const Value& value) {
   return value.kind == Value::Kind::kScalar ? std::span(&value, 1) : value.children;
@@ -73,11 +76,12 @@ class Importer {
  public:
   Result<Value> read(Project& project, std::string_view text, const std::string& file, int depth) {
     ES_TRY(Value own, project.parse(text, file));
+    Documents parsed;
     for (Value& section : own.children) {
       if (section.key != "services" && section.key != "jobs") continue;
       for (Value& service : section.children) {
         if (!service["extends"]) continue;
-        ES_TRY(service, extended(project, own, service, depth));
+        ES_TRY(service, extended(project, parsed, project.directory, own, service, depth));
       }
     }
     if (!own["include"]) return own;
@@ -97,6 +101,8 @@ class Importer {
   }
 
  private:
+  using Documents = std::map<std::string, Value>;  // by absolute path
+
   Status charge(const Value& imported, const Value& user, int depth) {
     if (depth > kMaxImportDepth)
       return user.make_error("this is a cycle, or is nested more than 16 levels deep");
@@ -104,37 +110,39 @@ class Importer {
     return bytes_ <= kMaxImportedBytes ? Status() : user.make_error("too much is imported");
   }
 
-  Result<std::string> text_at_path(const Project& project, const Value& path) {
-    auto text = os::read_file(project.absolute(path.text), kMaxFileBytes);
-    if (!text.ok()) return path.make_error(text.error().message);
+  Result<std::string> text_at_path(const std::string& path, const Value& user) {
+    auto text = os::read_file(path, kMaxFileBytes);
+    if (!text.ok()) return user.make_error(text.error().message);
     bytes_ += text->size();
     return text;
   }
 
-  // Returns `service` of `document`, merged over the one that it extends.
-  Result<Value> extended(Project& project, const Value& document, const Value& service, int depth) {
+  // Returns `service` of `document`, merged over the one that it extends. `document` is in
+  // `directory`. A file is read only once, however many services extend it.
+  Result<Value> extended(Project& project, Documents& parsed, const std::string& directory,
+                         const Value& document, const Value& service, int depth) {
     const Value& extends = service["extends"];
     if (!extends) return service;
     const bool is_short = extends.kind == Value::Kind::kScalar;
     if (!is_short) ES_CHECK(check_section(extends, "services.extends", project.warnings));
-    Project other{project.name, project.directory, project.variables, {}, {}};
     const Value& file = extends["file"];
-    if (file) {
-      ES_TRY(const std::string text, text_at_path(project, file));
-      ES_TRY(other.document, project.parse(text, project.absolute(file.text)));
-      ES_CHECK(charge(other.document, file, depth));
-      other.directory = project.absolute(file.text + "/..");
+    const std::string path = project.absolute(
+        file.text.find_first_of("/~") == 0 ? file.text : directory + "/" + file.text);
+    if (file && !parsed.contains(path)) {
+      ES_TRY(const std::string text, text_at_path(path, file));
+      ES_TRY(parsed[path], project.parse(text, path));
+      ES_CHECK(charge(parsed[path], file, depth));
     }
-    const Value& holder = file ? other.document : document;
+    const Value& holder = file ? parsed[path] : document;
+    const std::string other = file ? project.absolute(path + "/..") : directory;
     const std::string& name = is_short ? extends.text : extends["service"].text;
     const Value* base = holder["services"].find(name);
     if (base == nullptr) base = holder["jobs"].find(name);
     if (base == nullptr)
       return extends.make_error("there is no service \"" + shortened(name) + "\" to extend");
     ES_CHECK(charge(*base, extends, depth + 1));
-    ES_TRY(Value merged, extended(other, holder, *base, depth + 1));
-    for (std::string& warning : other.warnings) project.warnings.push_back(std::move(warning));
-    if (file) rebase_service(merged, way_between(project.directory, other.directory));
+    ES_TRY(Value merged, extended(project, parsed, other, holder, *base, depth + 1));
+    if (file) rebase_service(merged, way_between(directory, other));
     merge_into(merged, service);
     merged.erase("extends");
     merged.key = service.key;
@@ -151,6 +159,8 @@ class Importer {
     const auto paths = one_or_many(is_short ? entry : entry["path"]);
     if (paths.empty()) return entry.make_error("the key path is missing");
     ES_CHECK(charge(entry, entry, depth));
+    if (++include_count_ > kMaxIncludes)
+      return entry.make_error("more than 256 projects are included");
     const Value& directory = entry["project_directory"];
     Project other{project.name, {}, project.variables, {}, {}};
     other.directory = project.absolute(directory ? directory.text : paths.front().text + "/..");
@@ -160,7 +170,7 @@ class Importer {
     if (const Status added = other.add_variables(env_files); !added.ok())
       return entry.make_error(added.error().message);
     for (const Value& path : paths) {
-      ES_TRY(const std::string text, text_at_path(project, path));
+      ES_TRY(const std::string text, text_at_path(project.absolute(path.text), path));
       ES_TRY(Value more, read(other, text, project.absolute(path.text), depth));
       ES_CHECK(charge(more, path, depth));
       merge_into(other.document, std::move(more));
@@ -181,6 +191,7 @@ class Importer {
   }
 
   size_t bytes_ = 0;
+  int include_count_ = 0;
 };
 
 }  // namespace

@@ -41,6 +41,8 @@ struct Interpolator {
 
   Status walk(Value& value) {
     for (Value& child : value.children) ES_CHECK(walk(child));
+    // The result is a string, which differs from a number only for the mode of a file.
+    if (value.key == "mode" && value.text.find('$') != value.text.npos) value.is_quoted = true;
     return expand(std::exchange(value.text, {}), value, 0);
   }
 

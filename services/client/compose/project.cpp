@@ -11,6 +11,7 @@
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/compose/dotenv.h"
 #include "services/client/compose/extension.h"
 #include "services/client/compose/imports.h"
@@ -104,25 +105,109 @@ std::string normalized_project_name(std::string_view text) {
   return plain;
 }
 
+// Returns the files with the usual names in the working directory, or in the nearest parent that has one.
+std::vector<std::string> find_usual_files(const std::string& here) {
+  std::string directory;
+  for (size_t levels = split_nonempty(here, '/').size() + 1; levels > 0; --levels) {
+    // The orders are those of Compose 5.5, where any override file goes with any main file.
+    const auto first_of = [&](std::initializer_list<const char*> names) {
+      for (const char* name : names) {
+        if (os::exists(directory + name)) return directory + name;
+      }
+      return std::string();
+    };
+    std::vector<std::string> files{
+        first_of({"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}),
+        first_of({"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml",
+                  "docker-compose.override.yaml"})};
+    if (files[1].empty()) files.pop_back();
+    if (!files[0].empty()) return files;
+    directory += "../";
+  }
+  return {};
+}
+
+// Returns the absolute paths that a variable lists; relative ones begin at the directory of `project`.
+std::vector<std::string> listed_paths(const Project& project, const char* name, char separator) {
+  const auto variable = project.variables.find(name);
+  if (variable == project.variables.end()) return {};
+  std::vector<std::string> paths;
+  for (const std::string_view path : split_nonempty(variable->second, separator))
+    paths.push_back(project.absolute(std::string(path)));
+  return paths;
+}
+
+std::vector<std::string> listed_compose_files(const Project& project) {
+  const auto own = project.variables.find("COMPOSE_PATH_SEPARATOR");
+  const bool has_own = own != project.variables.end() && !own->second.empty();
+  return listed_paths(project, "COMPOSE_FILE", has_own ? own->second[0] : ':');
+}
+
+constexpr const char* kEnvFilesVariable = "COMPOSE_ENV_FILES";
+
+// Makes `directory` that of the project. Unless the user has named `env_files`, it adds the variables
+// of `.env` there, and of the files that this names, which override it.
+Status enter_directory(Project& project, std::string directory,
+                       const std::vector<std::string>& env_files) {
+  project.directory = std::move(directory);
+  if (!env_files.empty() || !listed_paths(project, kEnvFilesVariable, ',').empty()) return {};
+  Variables before = project.variables;
+  ES_CHECK(project.add_variables({}));
+  const std::vector<std::string> named = listed_paths(project, kEnvFilesVariable, ',');
+  if (named.empty()) return {};
+  Variables of_dotenv = std::exchange(project.variables, std::move(before));
+  ES_CHECK(project.add_variables(named));
+  project.variables.merge(of_dotenv);
+  return {};
+}
+
+// Sets the directory and the variables of `project`, and returns `paths` or the default ones. Each
+// file of variables is read only once, because it may be a pipe from a password manager.
+Result<std::vector<std::string>> find_project(std::vector<std::string> paths,
+                                              std::vector<std::string> env_files,
+                                              Project& project) {
+  char here[PATH_MAX];
+  if (getcwd(here, sizeof here) == nullptr)
+    return os::os_error("cannot find the working directory");
+  project.directory = here;
+  for (char** one = environ; *one != nullptr; ++one)
+    project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
+  if (env_files.empty()) env_files = listed_paths(project, kEnvFilesVariable, ',');
+  if (!env_files.empty()) ES_CHECK(project.add_variables(env_files));
+  const auto directory_of = [&](const std::string& path) { return project.absolute(path + "/.."); };
+  if (!paths.empty()) {
+    ES_CHECK(enter_directory(project, directory_of(paths.front()), env_files));
+  } else {
+    const Project without_dotenv = project;
+    ES_CHECK(enter_directory(project, here, env_files));
+    paths = listed_compose_files(project);
+    if (paths.empty()) paths = find_usual_files(here);
+    if (paths.empty()) return paths;
+    // The `.env` of a subdirectory counts only if it names the files.
+    if (paths.front().starts_with("../")) {
+      project = without_dotenv;
+      ES_CHECK(enter_directory(project, directory_of(paths.front()), env_files));
+      if (auto listed = listed_compose_files(project); !listed.empty()) paths = std::move(listed);
+    }
+    if (paths.front().starts_with('/') && directory_of(paths.front()) != project.directory)
+      ES_CHECK(enter_directory(project, directory_of(paths.front()), env_files));
+  }
+  project.variables.emplace("PWD", here);  // sudo removes it
+  return paths;
+}
+
 struct ProjectFile {
   std::string text;
   std::string name;  // for messages
 };
 
 // Sets the directory, the variables and the name of `project`, and returns its files unparsed.
-Result<std::vector<ProjectFile>> open_project(const std::vector<std::string>& paths,
+Result<std::vector<ProjectFile>> open_project(const std::vector<std::string>& given_paths,
                                               const std::vector<std::string>& env_files,
                                               Project& project) {
-  char here[PATH_MAX];
-  if (getcwd(here, sizeof here) == nullptr)
-    return os::os_error("cannot find the working directory");
-  project.directory = here;
-  project.directory = project.absolute(paths.front() + "/..");
+  ES_TRY(const std::vector<std::string> paths, find_project(given_paths, env_files, project));
+  if (paths.empty()) return std::vector<ProjectFile>();
   project.is_from_standard_input = paths.front() == "-";
-  for (char** one = environ; *one != nullptr; ++one)
-    project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
-  ES_CHECK(project.add_variables(env_files));
-  project.variables.emplace("PWD", here);  // sudo removes it
   constexpr const char* kNameVariable = "COMPOSE_PROJECT_NAME";
   if (project.name.empty() && project.variables.contains(kNameVariable))
     project.name = project.variables.at(kNameVariable);
@@ -215,8 +300,9 @@ Status Project::add_variables(std::vector<std::string> paths) {
     paths.push_back(dotenv);
   Variables parsed;
   for (const std::string& path : paths) {
-    ES_TRY(const std::string text, os::read_file(path, kMaxFileBytes));
+    ES_TRY(const std::string text, os::read_text_file(path, kMaxFileBytes));
     ES_CHECK(parse_dotenv(text, path, variables, parsed, warnings));
+    env_files.push_back(path);
   }
   variables.merge(parsed);
   return {};
@@ -273,33 +359,9 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
   return project;
 }
 
-std::vector<std::string> find_default_files() {
-  char here[PATH_MAX];
-  if (getcwd(here, sizeof here) == nullptr) return {};
-  std::string directory;
-  for (size_t levels = split_nonempty(here, '/').size() + 1; levels > 0; --levels) {
-    // The orders are those of Compose 5.5, where any override file goes with any main file.
-    const auto first_of = [&](std::initializer_list<const char*> names) {
-      for (const char* name : names) {
-        if (os::exists(directory + name)) return directory + name;
-      }
-      return std::string();
-    };
-    std::vector<std::string> files{
-        first_of({"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}),
-        first_of({"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml",
-                  "docker-compose.override.yaml"})};
-    if (files[1].empty()) files.pop_back();
-    if (!files[0].empty()) return files;
-    directory += "../";
-  }
-  return {};
-}
-
 Result<std::string> find_project_name() {
-  const std::vector<std::string> paths = find_default_files();
   Project project;
-  if (!paths.empty()) ES_CHECK(open_project(paths, {}, project));
+  ES_CHECK(open_project({}, {}, project));
   return project.name;
 }
 

@@ -20,6 +20,7 @@ struct Project {
   bool is_named_by_directory = false;   // no argument, variable or key has given the name
   bool is_from_standard_input = false;  // then `directory` may have nothing to do with the project
   std::vector<std::string> inactive_services = {};  // of the profiles that are not enabled
+  std::vector<std::string> env_files = {};          // the paths that add_variables() has read
 
   // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
   // mappings and other lists. `file` is its name in messages. Errors: kInvalid.
@@ -45,16 +46,15 @@ struct Project {
   Result<const Value*> find(const char* section, const std::string& key, const Value& user) const;
 };
 
-// Loads and merges the files of the stack `name`; "-" is standard input. Takes variables from the
-// environment, or else from `env_files`, by default `.env` beside the first file. An empty name is
-// replaced as Compose does it: by COMPOSE_PROJECT_NAME, the key `name`, or the name of the directory.
-// It stays empty if that has no letter or digit. Pre: `paths` is not empty. Errors: kInvalid, kNotFound, kIo.
+// Loads and merges the files of the stack `name`; "-" is standard input. Without `paths`, it takes
+// those of Compose: COMPOSE_FILE, or else those of the working directory or of its nearest parent. If
+// there is none, the document is null. Takes variables from the environment, or else from `env_files`,
+// by default COMPOSE_ENV_FILES or `.env`. An empty name is replaced as Compose does it: by
+// COMPOSE_PROJECT_NAME, the key `name`, or the name of the directory. It stays empty if that has no
+// letter or digit. Errors: kInvalid, kNotFound, kIo.
 Result<Project> load_project(const std::vector<std::string>& paths, std::string name,
                              const std::vector<std::string>& env_files = {});
 
-// Returns the files that Docker Compose reads without -f: those of the working directory, or of the
-// nearest parent that has one. Empty if there is none.
-std::vector<std::string> find_default_files();
 // Returns the name that load_project() would give the default files; empty if there is none. It
 // needs no variables apart from those in the name. Errors: those of load_project().
 Result<std::string> find_project_name();

@@ -29,11 +29,12 @@ std::string csv_field(std::string_view name, std::string_view text) {
   return field + '"';
 }
 
-// In YAML, 0400, 0o400 and 256 are the same number.
+// In YAML, 0400, 0o400 and 256 are the same number. Compose reads a string in octal.
 std::string octal(const Value& mode) {
   const std::string& text = mode.text;
   if (text.starts_with("0o")) return text.substr(2);
-  if (text.empty() || text[0] == '0' || text.find_first_not_of("0123456789") != text.npos)
+  if (mode.is_quoted || text.empty() || text[0] == '0' ||
+      text.find_first_not_of("0123456789") != text.npos)
     return text;
   char digits[24];
   std::snprintf(digits, sizeof digits, "%lo", std::strtoul(text.c_str(), nullptr, 10));
@@ -182,6 +183,12 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   const std::string type = value["type"]                      ? value["type"].text
                            : source.find_first_of("./~") == 0 ? "bind"
                                                               : "volume";
+  // An unset variable must not replace the data with a new, anonymous volume.
+  const bool names_source =
+      is_short ? !rest.empty() : value["source"].kind == Value::Kind::kScalar && type != "tmpfs";
+  if (names_source && source.empty())
+    return value.make_error(
+        "the source is empty; set its variable, or give only the target for an anonymous volume");
   ES_TRY(const std::string options, is_short ? short_options(value, cut_at(rest, ':').second)
                                              : long_options(value, project_.warnings));
   ES_TRY(const std::string from, source_fields(type, source, value));
@@ -243,6 +250,14 @@ Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
       (os::matches_any("/etc/* *.sh", path) && flag_at(mount, "/ReadOnly")) ||
       os::matches_any(kFiles, path) || os::matches_any(kFiles, text_at(mount, "/Target")))
     return {};
+  // Nodes ignore a longer list, so a further source must exist, as with Swarm.
+  const std::string listed = text_of(json::member(container()["Labels"], kCreateHostPathsLabel));
+  if (split_nonempty(listed, ',').size() >= kMaxSettingElements) {
+    project_.warnings.push_back(
+        volume.diagnostic(path + " must exist on the board, which creates at most " +
+                          std::to_string(kMaxSettingElements) + " sources for a service"));
+    return {};
+  }
   return add_setting(kCreateHostPathsLabel, path, volume);
 }
 

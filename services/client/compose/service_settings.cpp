@@ -15,9 +15,9 @@ Status check_scalar(const Value& value) {
   return value.kind <= Value::Kind::kScalar ? Status() : value.make_error("must be a single value");
 }
 
-Result<std::vector<std::string>> words_of(const Value& value) {
+Result<std::vector<std::string>> words_of(const Value& value, const Project& project) {
   if (value.kind == Value::Kind::kMapping) return value.make_error("must be a string or a list");
-  auto words = split_words(value.text);
+  auto words = split_words_as(value.text, !project.follows_swarm());
   if (!words.ok()) return value.make_error(words.error().message);
   for (const Value& word : value.children) {
     ES_CHECK(check_scalar(word));
@@ -82,7 +82,7 @@ Status ServiceBuilder::read_path(const Value& value, const char* flag) {
 }
 
 Status ServiceBuilder::read_words(const Value& value, const char* member) {
-  ES_TRY(container()[member], words_of(value));
+  ES_TRY(container()[member], words_of(value, project_));
   return {};
 }
 
@@ -100,7 +100,7 @@ Status ServiceBuilder::read_stdin_open(const Value& value, const char*) {
 
 Status ServiceBuilder::read_health_test(const Value& value, const char* flag) {
   if (value.kind == Value::Kind::kScalar) return read_text(value, flag);
-  ES_TRY(container()["Healthcheck"]["Test"], words_of(value));
+  ES_TRY(container()["Healthcheck"]["Test"], words_of(value, project_));
   return {};
 }
 

@@ -9,6 +9,7 @@
 #include "core/model/placeholders.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/compose/dotenv.h"
 #include "services/client/compose/keys.h"
 #include "services/client/compose/service_builder.h"
@@ -157,7 +158,7 @@ Status ServiceBuilder::read_variable_file(const Value& value, const char* flag) 
   if (value["required"] && !is_required && !os::exists(file)) return {};
   if (std::string_view(flag) == "env" && (format || (is_short && project_.follows_swarm())))
     return read_path(path, "env-file");
-  const auto text = os::read_file(file, kMaxFileBytes);
+  const auto text = os::read_text_file(file, kMaxFileBytes);
   if (!text.ok()) return value.make_error(text.error().message);
   Variables parsed;
   for (const Json& earlier : value_at(container(), "/Env")) {
@@ -166,7 +167,14 @@ Status ServiceBuilder::read_variable_file(const Value& value, const char* flag) 
     if (pair.has_value) parsed[pair.key] = pair.value;
   }
   ES_CHECK(parse_dotenv(*text, file, project_.variables, parsed, project_.warnings));
-  for (const auto& [name, content] : parsed) ES_CHECK(set(flag, name + "=" + content, value));
+  std::vector<std::string> pairs;
+  pairs.reserve(parsed.size());
+  for (const auto& [name, content] : parsed) pairs.push_back(name + "=" + content);
+  if (std::string_view(flag) != "env") {
+    for (const std::string& pair : pairs) ES_CHECK(set(flag, pair, value));
+  } else if (!pairs.empty()) {
+    set_variables(container()["Env"], pairs);
+  }
   return {};
 }
 

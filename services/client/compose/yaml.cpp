@@ -33,7 +33,7 @@ std::string text_from(const yaml_char_t* text) {
 class YamlReader {
  public:
   YamlReader(std::string_view text, const std::string& file, std::vector<std::string>* repeated)
-      : file_(std::make_shared<const std::string>(file)), repeated_(repeated) {
+      : text_(text), file_(std::make_shared<const std::string>(file)), repeated_(repeated) {
     ES_ASSERT(yaml_parser_initialize(&parser_) != 0);
     yaml_parser_set_input_string(
         &parser_, reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data()),
@@ -67,6 +67,13 @@ class YamlReader {
   Status advance() {
     yaml_event_delete(&event_);
     if (yaml_parser_parse(&parser_, &event_) != 0) return {};
+    // The reader decodes ahead of the parser, and so knows only the offset of a wrong byte.
+    if (parser_.error == YAML_READER_ERROR) {
+      parser_.problem_mark.line =
+          static_cast<size_t>(std::ranges::count(text_.substr(0, parser_.problem_offset), '\n'));
+      return make_error(std::string("invalid YAML: ") + parser_.problem +
+                        "; save the file as UTF-8, without control characters");
+    }
     return make_error(std::string("invalid YAML: ") +
                       (parser_.problem != nullptr ? parser_.problem : "out of memory"));
   }
@@ -171,6 +178,7 @@ class YamlReader {
     return {};
   }
 
+  std::string_view text_;
   std::shared_ptr<const std::string> file_;
   std::vector<std::string>* repeated_;
   yaml_parser_t parser_{};

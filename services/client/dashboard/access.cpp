@@ -7,6 +7,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 
 namespace es::client {
 
@@ -48,7 +49,7 @@ Result<std::string> dashboard_token(const std::string& path) {
     if (!path.empty()) ES_CHECK(os::create_file(path, token + "\n", 0600));
     return token;
   }
-  ES_TRY(const std::string text, os::read_file(path, 1'024));
+  ES_TRY(const std::string text, os::read_text_file(path, 1'024));
   const std::string token(trimmed(text));
   if (token.size() < kDashboardTokenDigits || http::percent_encode(token) != token)
     return invalid(path + ": a token has at least " + std::to_string(kDashboardTokenDigits) +

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/model/job_schedule.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/client/console/document.h"
+#include "services/client/console/schedule_text.h"
 #include "services/client/engine/overview.h"
 #include "services/shared/json/write.h"
 #include "services/shared/status/resource_use.h"
@@ -24,6 +26,31 @@ constexpr size_t kMaxShownEvents = 50;
 
 // Rounds to one decimal.
 Json rounded_number(double value) { return static_cast<double>(static_cast<int>(value * 10)) / 10; }
+
+// Leaves out what cannot be read, because the status matters more.
+Json fetch_details(EngineClient& engine, const schema::Overview& status) {
+  Json details{{"Jobs", Json::object()}, {"GoodReleases", Json::object()}};
+  for (const schema::ServiceOverview& one : status.services) {
+    if (!one.job) continue;
+    const Json service = engine.get("/services/" + one.id.to_string()).value_or({});
+    if (!has_schedule(service)) continue;
+    const Json& labels = value_at(service, "/Spec/Labels");
+    details["Jobs"][one.id.to_string()] = {
+        {"Schedule", json::member(labels, kScheduleLabel)},
+        {"TimeZone", json::member(labels, kScheduleTimeZoneLabel)},
+        {"LastRun", last_run_text(service, status.self.time)},
+        {"NextRun", next_run_text(service, status.self.time)}};
+  }
+  for (const schema::StackOverview& stack : status.stacks) {
+    if (stack.phase != ReleasePhase::kFailed) continue;
+    const std::string path = "/edgeswarm/v1/stacks/" + path_escape(stack.name) + "/releases";
+    for (const Json& release : engine.get(path).value_or({})) {
+      if (text_at(release, "/Outcome") == to_string(ReleasePhase::kSucceeded))
+        details["GoodReleases"][stack.name] = number_at(release, "/Number");
+    }
+  }
+  return details;
+}
 
 }  // namespace
 
@@ -66,6 +93,7 @@ Result<StatusPoller::Poll> StatusPoller::fetch(EngineClient& engine, WallTime si
                                                bool with_day) {
   Poll polled;
   ES_TRY(polled.status, fetch_overview(engine, true));
+  polled.details = json::print(fetch_details(engine, polled.status));
   if (with_day) polled.day = fetch_day(engine, polled.status);
   if (const auto past = engine.get("/edgeswarm/v1/history?seconds=86400"); past.ok())
     polled.past = json::print(*past);
@@ -116,6 +144,7 @@ void StatusPoller::on_polled(Result<Poll> polled) {
   if (polled.ok()) {
     if (!std::exchange(has_day_, true)) history_ = std::move(polled->day);
     past_ = std::move(polled->past);
+    details_ = std::move(polled->details);
     events_.insert(events_.end(), polled->events.begin(), polled->events.end());
     while (events_.size() > kMaxShownEvents) events_.pop_front();
     // Both lists are sorted, so a node changes its place only when the cluster's members change.
@@ -176,8 +205,9 @@ void StatusPoller::answer_waiters() {
     for (const std::string& event : events_) events += (events.empty() ? "" : ",") + event;
     waiter.responder.send({200,
                            {{"Content-Type", "application/json"}},
-                           "{\"Status\":" + json::print(json::write(status_)) + ",\"Events\":[" +
-                               events + "],\"Past\":" + past_ + ",\"History\":[" + history + "]}"});
+                           "{\"Status\":" + json::print(json::write(status_)) +
+                               ",\"Details\":" + details_ + ",\"Events\":[" + events +
+                               "],\"Past\":" + past_ + ",\"History\":[" + history + "]}"});
   }
 }
 

@@ -21,10 +21,12 @@ class StatusPoller {
   // Begins at once. `engine` outlives this object, and nothing else uses it meanwhile.
   StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine);
 
-  // Responds with {Status, Events, Past, History} from a recent poll, or with an error within a few
-  // seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. Past is the history of problems. History has the
-  // samples after `after_ms`, each {Time, Nodes: {ID: [CPU %, memory %, °C]}}; null is unknown. Times
-  // are in milliseconds since 1970, by this machine's clock.
+  // Responds with {Status, Details, Events, Past, History} from a recent poll, or with an error within a
+  // few seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. Details has
+  // Jobs, the schedules by the ID of the service, and GoodReleases, the number to which each failed stack
+  // has gone back. Past is the history of problems. History has the samples after `after_ms`, each {Time,
+  // Nodes: {ID: [CPU %, memory %, °C]}}; null is unknown. Times are in milliseconds since 1970, by this
+  // machine's clock.
   void respond(http::Responder responder, int64_t after_ms);
 
  private:
@@ -41,6 +43,7 @@ class StatusPoller {
     schema::Overview status;
     std::vector<std::string> events;  // JSON
     std::string past = "[]";          // JSON
+    std::string details;              // JSON
     std::deque<Sample> day;           // only if it was asked for
   };
 
@@ -60,6 +63,7 @@ class StatusPoller {
   std::deque<std::string> events_;  // JSON; the oldest first, as in `history_`
   std::deque<Sample> history_;
   std::string past_;
+  std::string details_;
   bool has_day_ = false;
   std::vector<Waiter> waiters_;
   loop::Timer poll_timer_{loop_, [this] { poll(); }};

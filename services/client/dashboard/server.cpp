@@ -16,6 +16,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/model/address.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
@@ -71,6 +72,8 @@ class LogProxy {
  public:
   // Each stream takes a thread, and a connection to the daemon.
   static constexpr size_t kMaxStreams = 8;
+  // A browser opens six connections to a server for all its pages, and they need one for the status.
+  static constexpr size_t kMaxLiveStreams = 5;
 
   LogProxy(loop::Post post, std::string endpoint)
       : endpoint_(std::move(endpoint)), jobs_(std::move(post), kMaxStreams) {}
@@ -78,8 +81,12 @@ class LogProxy {
   // Streams the last lines of a service and all further ones in Docker's format, with timestamps and
   // details, until the page or the daemon closes the connection.
   void follow(std::string_view service_id, const http::Responder& responder);
+  // Sends the last lines of a task in the same format.
+  void send_last_lines(std::string_view task_id, const http::Responder& responder);
 
  private:
+  void relay(const std::string& target, const http::Responder& responder);
+
   std::string endpoint_;
   loop::Jobs jobs_;
 };
@@ -92,10 +99,6 @@ struct ProxiedLog {
   // This is the only way to wake a job that waits for the next line of a quiet service.
   void hang_up() const {
     if (daemon) ::shutdown(daemon.get(), SHUT_RDWR);
-  }
-  void write(std::string_view chunk) const {
-    if (!responder.started()) responder.start(200, {{"Content-Type", "application/octet-stream"}});
-    responder.write(chunk);
   }
 };
 
@@ -113,20 +116,40 @@ Status relay_log(const loop::Job& job, const std::string& endpoint, const std::s
   http::ClientRequest request;
   request.target = target;
   request.on_body = [&](std::string_view chunk) {
-    job.post([log, copy = std::string(chunk)] { log->write(copy); });
+    job.post([log, copy = std::string(chunk)] { log->responder.write(copy); });
     return true;
   };
   ES_CHECK(engine.request(std::move(request)));
   return {};
 }
 
+// Docker's format has the stream 3 for an error of the server. The head of a frame ends with its length.
+std::string error_frame(const std::string& message) {
+  const std::string text = shortened(message, 250);
+  return std::string("\3\0\0\0\0\0\0", 7) + static_cast<char>(text.size()) + text;
+}
+
+constexpr const char* kLogQuery = "/logs?stdout=1&stderr=1&timestamps=1&details=1";
+
 void LogProxy::follow(std::string_view service_id, const http::Responder& responder) {
   if (!ServiceId::parse(service_id))
     return responder.send(http::error_response(400, "service: must be the ID of a service"));
+  if (jobs_.count() >= kMaxLiveStreams)
+    return responder.send(http::error_response(429, "too many pages show logs; close one"));
+  relay("/services/" + std::string(service_id) + kLogQuery + "&follow=1&tail=100", responder);
+}
+
+void LogProxy::send_last_lines(std::string_view task_id, const http::Responder& responder) {
+  if (!TaskId::parse(task_id))
+    return responder.send(http::error_response(400, "task: must be the ID of a task"));
   if (jobs_.count() >= kMaxStreams)
     return responder.send(http::error_response(429, "too many pages show logs; close one"));
-  const std::string target = "/services/" + std::string(service_id) +
-                             "/logs?stdout=1&stderr=1&follow=1&timestamps=1&details=1&tail=100";
+  relay("/tasks/" + std::string(task_id) + kLogQuery + "&tail=40", responder);
+}
+
+void LogProxy::relay(const std::string& target, const http::Responder& responder) {
+  // The head goes out at once, because only a response that has begun learns that its page has left.
+  responder.start(200, {{"Content-Type", "application/octet-stream"}});
   const auto log = std::make_shared<ProxiedLog>(ProxiedLog{responder});
   responder.on_gone([weak = std::weak_ptr(log)] {
     if (const auto open = weak.lock()) open->hang_up();
@@ -134,9 +157,7 @@ void LogProxy::follow(std::string_view service_id, const http::Responder& respon
   jobs_.start([endpoint = endpoint_, target, shared = log.get()](
                   const loop::Job& job) { return relay_log(job, endpoint, target, shared); },
               [log](const Status& relayed) {
-                if (!relayed.ok() && !log->responder.started())
-                  return log->responder.send(http::error_response(502, relayed.error().message));
-                if (!log->responder.started()) return log->responder.send({200, {}, {}});
+                if (!relayed.ok()) log->responder.write(error_frame(relayed.error().message));
                 log->responder.finish();
               });
 }
@@ -167,6 +188,7 @@ class DashboardHandler final : public http::Handler {
     if (*path == "/status")
       return poller_.respond(responder, parse_integer(target.parameter("after")).value_or(0));
     if (*path == "/logs") return logs_.follow(target.parameter("service"), responder);
+    if (*path == "/output") return logs_.send_last_lines(target.parameter("task"), responder);
     responder.send(dashboard_file(*path).value_or(http::error_response(404, "page not found")));
   }
 

@@ -7,6 +7,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/endpoint.h"
 
@@ -58,7 +59,7 @@ Result<Contexts> Contexts::load() {
   const std::string directory = user_config_directory();
   const std::string path = directory + kContextsFile;
   if (directory.empty() || !os::exists(path)) return Contexts();
-  ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
+  ES_TRY(const std::string text, os::read_text_file(path, json::kMaxTextBytes));
   auto contexts = parse_contexts(text);
   if (contexts.ok()) return contexts;
   return invalid(path + " is damaged; repair or remove it");

@@ -9,6 +9,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/credential_helper.h"
 #include "services/shared/images/reference.h"
@@ -29,7 +30,8 @@ std::string docker_config_path() { return docker_config_dir() + "/config.json"; 
 Result<Json> read_docker_config() {
   const std::string path = docker_config_path();
   if (!os::exists(path)) return Json::object();
-  ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
+  ES_TRY(const std::string text, os::read_text_file(path, json::kMaxTextBytes));
+  if (trimmed(text).empty()) return Json::object();
   Json config = json::parse(text).value_or({});
   const Json& logins = value_at(config, "/auths");
   if (config.is_object() && (logins.is_null() || logins.is_object())) return config;

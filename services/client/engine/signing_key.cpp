@@ -3,6 +3,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/engine/contexts.h"
 
 namespace es::client {
@@ -10,7 +11,10 @@ namespace es::client {
 std::string default_key_file() { return user_config_directory() + "/bundle.key"; }
 
 Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
-  ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));
+  ES_TRY(const std::string bytes, os::read_file(path, os::kSmallFileBytes));
+  if (auto key = crypto::PrivateKey::parse(bytes); key.ok())
+    return key;  // A key in DER is no text.
+  ES_TRY(const std::string text, os::plain_text(bytes, path));
   auto key = crypto::PrivateKey::parse(text);
   if (key.ok()) return key;
   if (path.ends_with(".pub"))

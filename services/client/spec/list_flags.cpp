@@ -75,7 +75,7 @@ ElementMatcher is_equal(const std::string& text) {
 // Matches "KEY=…" with this key.
 ElementMatcher has_key(const std::string& key) {
   return [key](const Json& element) {
-    return element.is_string() && split_key_value(element.get<std::string>()).key == key;
+    return element.is_string() && cut_at(element.get_ref<const std::string&>(), '=').first == key;
   };
 }
 
@@ -133,7 +133,7 @@ Status add_env(Json& spec, const std::string& text) {
 
 Status add_env_file(Json& spec, const std::string& path) {
   ES_TRY(const auto variables, read_env_file(path));
-  for (const std::string& variable : variables) ES_CHECK(add_env(spec, variable));
+  if (!variables.empty()) set_variables(container(spec)["Env"], variables);
   return {};
 }
 

@@ -5,17 +5,25 @@
 
 #include "core/model/image_reference.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/shared/images/reference.h"
+#include "services/shared/json/json.h"
+#include "services/shared/json/lenient.h"
 #include "services/shared/json/time_text.h"
 
 namespace es::client {
 
 namespace {
 
-// Guards against reading the wrong file into memory. The error message names this limit.
+// Guards against reading the wrong file into memory.
 constexpr size_t kMaxEnvFileBytes = 1 << 20;
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
+
+char unescaped(char c, bool is_compose) {
+  if (!is_compose) return c;
+  return c == 'n' ? '\n' : c == 't' ? '\t' : c;
+}
 
 }  // namespace
 
@@ -29,7 +37,7 @@ Result<bool> parse_bool(std::string_view text) {
   return invalid("must be true or false");
 }
 
-Result<std::vector<std::string>> split_words(std::string_view line) {
+Result<std::vector<std::string>> split_words_as(std::string_view line, bool is_compose) {
   std::vector<std::string> words;
   bool in_word = false;
   char quote = 0;
@@ -46,12 +54,16 @@ Result<std::vector<std::string>> split_words(std::string_view line) {
     else if (c == quote)
       quote = 0;
     else if (c == '\\' && quote != '\'' && i + 1 < line.size())
-      words.back().push_back(line[++i]);
+      words.back().push_back(unescaped(line[++i], is_compose));
     else
       words.back().push_back(c);
   }
   if (quote != 0) return invalid("unclosed quote");
   return words;
+}
+
+Result<std::vector<std::string>> split_words(std::string_view line) {
+  return split_words_as(line, false);
 }
 
 Result<std::vector<std::string>> split_csv(std::string_view line) {
@@ -94,22 +106,19 @@ std::string resolve_env(const std::string& text) {
 }
 
 Result<std::vector<std::string>> read_env_file(const std::string& path) {
-  ES_TRY(const std::string text, os::read_small_file(path, kMaxEnvFileBytes + 1));
-  if (text.size() > kMaxEnvFileBytes) return invalid(path + " is larger than 1 MiB");
+  ES_TRY(const std::string text, os::read_text_file(path, kMaxEnvFileBytes));
   std::vector<std::string> variables;
-  size_t number = 1;
-  for (size_t begin = 0; begin < text.size(); ++number) {
-    const size_t end = std::min(text.find('\n', begin), text.size());
-    std::string line = text.substr(begin, end - begin);
-    begin = end + 1;
-    if (line.ends_with('\r')) line.pop_back();
+  size_t number = 0;
+  for (const std::string_view whole : os::text_lines(text)) {
+    ++number;
+    std::string line(whole);
     line.erase(0, std::min(line.find_first_not_of(" \t"), line.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const std::string where = path + ":" + std::to_string(number) + ": ";
     const std::string key = split_key_value(line).key;
     if (key.empty()) return invalid(where + "missing variable name before '='");
     if (std::ranges::any_of(key, is_space))
-      return invalid(where + "variable name '" + key + "' contains white space");
+      return invalid(where + "must be NAME=VALUE, without white space in the name");
     variables.push_back(resolve_env(line));
   }
   return variables;
@@ -118,6 +127,22 @@ Result<std::vector<std::string>> read_env_file(const std::string& path) {
 Result<std::string> read_input(const std::string& path, size_t max_bytes) {
   return path == "-" ? os::read_rest(STDIN_FILENO, "standard input", max_bytes)
                      : os::read_small_file(path, max_bytes);
+}
+
+Result<std::string> read_text_input(const std::string& path, size_t max_bytes) {
+  const std::string name = path == "-" ? "standard input" : path;
+  ES_TRY(const std::string bytes, read_input(path, max_bytes + 1));
+  if (bytes.size() > max_bytes)
+    return invalid(name + " has more than " + std::to_string(max_bytes) + " bytes");
+  return os::plain_text(bytes, name);
+}
+
+void set_variables(Json& list, const std::vector<std::string>& variables) {
+  std::map<std::string, size_t> positions;
+  for (size_t i = 0; i < list.size(); ++i)
+    positions.emplace(split_key_value(json::text_of(list[i])).key, i);
+  for (const std::string& one : variables)
+    list[positions.emplace(split_key_value(one).key, list.size()).first->second] = one;
 }
 
 Result<std::string> time_parameter(const std::string& text, WallTime now) {

@@ -13,6 +13,7 @@
 #include "core/base/result.h"
 #include "core/base/text.h"
 #include "core/base/time.h"
+#include "services/shared/json/json_fwd.h"
 
 namespace es::client {
 
@@ -22,6 +23,8 @@ Result<bool> parse_bool(std::string_view text);
 // Splits a line into words like a shell, with '…', "…" and backslash. Errors: kInvalid (an unclosed
 // quote).
 Result<std::vector<std::string>> split_words(std::string_view line);
+// The same. With `is_compose`, \n and \t outside of '…' are a line feed and a tab, as for Compose.
+Result<std::vector<std::string>> split_words_as(std::string_view line, bool is_compose);
 // Splits a line of comma-separated values. A field in double quotes can contain commas, and "" for
 // a quote.
 Result<std::vector<std::string>> split_csv(std::string_view line);
@@ -33,6 +36,12 @@ Result<uint32_t> parse_mode(const KeyValue& field);
 
 // Reads the first `max_bytes` of a file, or of standard input for "-". Errors: kNotFound, kIo.
 Result<std::string> read_input(const std::string& path, size_t max_bytes);
+// Reads all of it as os::plain_text(). Errors: kNotFound, kIo, kInvalid.
+Result<std::string> read_text_input(const std::string& path, size_t max_bytes);
+
+// Adds each KEY=VALUE to a list of such texts, or replaces the one with its key, without searching
+// the list again for each.
+void set_variables(Json& list, const std::vector<std::string>& variables);
 
 // Converts a value of --since or --until to a query parameter. A duration such as "42m" becomes the
 // Unix time that long before `now`; a timestamp or "" is returned unchanged.

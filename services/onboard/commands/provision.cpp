@@ -2,12 +2,16 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "core/base/ascii.h"
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/onboard/commands/disk_mounts.h"
 #include "services/shared/config/board_files.h"
@@ -38,6 +42,26 @@ Status put_board_file(const std::string& directory, const config::BoardFile& fil
   return os::write_file_atomically(path, file.text, file.mode);
 }
 
+// A wrong line never takes away the Wi-Fi or a key that `directory` has, because they may be the only
+// way to the board.
+void keep_access(const std::vector<config::ConfigError>& problems, const std::string& directory,
+                 std::vector<config::BoardFile>& files) {
+  const bool keeps_wifi = std::ranges::any_of(problems, &config::ConfigError::concerns_wifi) &&
+                          os::exists(directory + "/edgeswarm-board/wpa_supplicant.conf");
+  const bool keeps_keys = std::ranges::any_of(problems, &config::ConfigError::concerns_ssh_keys);
+  for (config::BoardFile& file : files) {
+    const std::string path = directory + "/" + file.path;
+    const std::string before = os::read_small_file(path, 1 << 20).value_or("");
+    if (keeps_wifi && (path.ends_with("/wpa_supplicant.conf") || path.ends_with("static.network")))
+      file.text = before;
+    if (!keeps_keys || !path.ends_with("/authorized_keys")) continue;
+    for (const std::string_view key : split_nonempty(before, '\n')) {
+      const std::string line = std::string(key) + "\n";
+      if (file.text.find(line) == line.npos) file.text += line;
+    }
+  }
+}
+
 }  // namespace
 
 // Continues after each error, so that an operator can still log in and correct it.
@@ -45,14 +69,18 @@ Result<int> provision_board(const Console& console, const std::string& path,
                             const std::string& directory) {
   config::Settings settings;
   std::vector<Error> errors;
-  auto problems = config::apply_config_file(path, settings);
-  if (!problems.ok()) errors.push_back(problems.error());
-  for (const config::ConfigError& problem : std::move(problems).value_or({}))
+  auto read = config::apply_config_file(path, settings);
+  if (!read.ok()) errors.push_back(read.error());
+  const std::vector<config::ConfigError> problems = std::move(read).value_or({});
+  for (const config::ConfigError& problem : problems)
     errors.push_back(invalid(path + ": " + problem.message));
+  if (const auto copy = config::find_misnamed_copy(path)) errors.push_back(invalid(copy->message));
   const std::string name = settings.hostname.empty() ? default_hostname() : settings.hostname;
   if (sethostname(name.data(), name.size()) != 0)
     errors.push_back(os::os_error("cannot set the host name"));
-  for (const config::BoardFile& file : config::board_files(settings.board)) {
+  std::vector<config::BoardFile> files = config::board_files(settings.board);
+  keep_access(problems, directory, files);
+  for (const config::BoardFile& file : files) {
     if (const Status put = put_board_file(directory, file); !put.ok())
       errors.push_back(put.error());
   }

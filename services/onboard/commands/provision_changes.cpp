@@ -1,5 +1,7 @@
 #include "services/onboard/commands/provision_changes.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <vector>
@@ -107,10 +109,14 @@ class CardChanges {
   CardChanges(const config::BoardSettings& board, Lines applied)
       : board_(board), applied_(std::move(applied)) {}
 
-  Status apply_ssh_keys() {
+  // `revokes`: false if a key may be missing only because its line is wrong.
+  Status apply_ssh_keys(bool revokes) {
     Lines wanted;
     for (const std::string& key : board_.ssh_keys) wanted.push_back("ssh-key " + key);
     const Lines before = applied_lines("ssh-key");
+    for (const std::string& line : before) {
+      if (!revokes && std::ranges::count(wanted, line) == 0) wanted.push_back(line);
+    }
     if (wanted == before) return {};
     const std::string directory = home_of_root() + "/.ssh";
     ES_CHECK(os::make_directories(directory, 0700));
@@ -177,25 +183,47 @@ class CardChanges {
   Lines applied_;
 };
 
-}  // namespace
-
-Status provision_changes(const std::string& settings_path) {
-  config::Settings settings;
-  ES_TRY(const auto errors, config::apply_config_file(settings_path, settings));
-  if (!errors.empty())
-    return invalid(settings_path + ": " + errors.front().summary +
-                   "; the Wi-Fi and the ssh keys stay as they are until this is corrected");
+Status apply_changes(const config::Settings& settings,
+                     const std::vector<config::ConfigError>& errors) {
   // A file with nothing about the board may be what a power cut has left, so it revokes no key.
   if (settings.hostname.empty() && settings.board.ssh_keys.empty() &&
       settings.board.wifi_ssid.empty())
     return {};
+  const bool keeps_wifi = std::ranges::any_of(errors, &config::ConfigError::concerns_wifi);
+  const bool keeps_keys = std::ranges::any_of(errors, &config::ConfigError::concerns_ssh_keys);
   ES_TRY(Lines applied, read_lines_of(kAppliedSettingsFile));
   CardChanges changes(settings.board, std::move(applied));
   for (const Status& done :
-       {changes.apply_ssh_keys(), changes.apply_wifi(), changes.apply_wifi_country(),
-        add_disk_mounts(settings.board.disk_labels)})
+       {changes.apply_ssh_keys(!keeps_keys), keeps_wifi ? Status() : changes.apply_wifi(),
+        changes.apply_wifi_country(), add_disk_mounts(settings.board.disk_labels)})
     ES_CHECK(done);
   return {};
+}
+
+// The settings are a link to the card, which is all that the owner of an unreachable board can read.
+// The card is written only if the text has changed.
+Status report_on_card(const std::string& settings_path,
+                      const std::vector<config::ConfigError>& errors) {
+  const std::string target = os::link_target(AT_FDCWD, settings_path);
+  if (!target.starts_with('/')) return {};
+  const std::string path = target.substr(0, target.rfind('/')) + "/edgeswarm-error.txt";
+  std::string text;
+  for (const config::ConfigError& error : errors) text += "edgeswarm.conf: " + error.message + "\n";
+  if (text == os::read_small_file(path, kMaxEditedFileBytes).value_or("")) return {};
+  return text.empty() ? os::remove_file(path) : os::write_file_atomically(path, text, 0600);
+}
+
+}  // namespace
+
+Status provision_changes(const std::string& settings_path) {
+  config::Settings settings;
+  ES_TRY(auto errors, config::apply_config_file(settings_path, settings));
+  if (const auto copy = config::find_misnamed_copy(settings_path)) errors.push_back(*copy);
+  const Status reported = report_on_card(settings_path, errors);
+  ES_CHECK(apply_changes(settings, errors));
+  if (errors.empty()) return reported;
+  return invalid(settings_path + ": " + errors.front().summary +
+                 "; the other lines count, and a wrong one replaces no Wi-Fi and no ssh key");
 }
 
 }  // namespace es::client::cli::site

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/base/ascii.h"
@@ -12,6 +13,7 @@
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/text_file.h"
 
 namespace es::config {
 
@@ -28,20 +30,14 @@ struct ConfigLine {
   std::string_view key() const { return trimmed(cut_at(text, '=').first); }
 };
 
-std::string_view without_byte_order_mark(std::string_view text) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  return text.substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-}
-
 // Without comments and empty lines.
 std::vector<ConfigLine> config_lines(std::string_view text) {
-  text = without_byte_order_mark(text);
   std::vector<ConfigLine> lines;
-  for (int number = 1; !text.empty(); ++number) {
-    const auto [line, rest] = cut_at(text, '\n');
+  int number = 0;
+  for (const std::string_view line : os::text_lines(text)) {
+    ++number;
     if (const std::string_view words = trimmed(line); !words.empty() && words[0] != '#')
       lines.push_back({number, words});
-    text = rest;
   }
   return lines;
 }
@@ -105,6 +101,20 @@ std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& t
   return ConfigError{std::string(key) + ": " + why, "wrong value for " + std::string(key)};
 }
 
+// Finds what an editor may have done to a line.
+std::optional<ConfigError> find_editor_damage(const ConfigLine& line) {
+  if (const Status valid = os::check_encoding(line.text); !valid.ok())
+    return ConfigError{valid.error().message};
+  const std::string_view value = trimmed(cut_at(line.text, '=').second);
+  const auto is_curly = [](std::string_view text) {
+    return std::ranges::any_of(std::array{"“", "”", "„", "‘", "’", "‚", "«", "»"},
+                               [&](const char* quote) { return text.starts_with(quote); });
+  };
+  const bool ends_curly = value.starts_with('"') && (value.ends_with("”") || value.ends_with("“"));
+  if (!is_curly(value) && !ends_curly) return std::nullopt;
+  return ConfigError{"the value has curly quotes; replace them with straight ones"};
+}
+
 // Whether the line sets `key`, or would without one typing error, or with its '='.
 bool is_line_about(const ConfigLine& line, std::string_view key) {
   for (const char* ends : {"=", "=: \t"}) {
@@ -149,21 +159,43 @@ Status overwrite(int file, const std::string& path, std::string_view bytes, ptrd
 std::vector<ConfigError> apply_config(std::string_view text, Settings& to) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
     return {{.message = "the file is in UTF-16; save it as UTF-8",
-             .stops = ConfigError::Stops::kDaemon}};
+             .stops = ConfigError::Stops::kDaemon,
+             .concerns_wifi = true,
+             .concerns_ssh_keys = true}};
   std::vector<ConfigError> problems;
-  std::vector<ConfigLine> wrong_lines;
+  std::vector<std::pair<size_t, ConfigLine>> skipped_lines;  // with the index of their problem
   const std::vector<ConfigLine> lines = config_lines(text);
   for (const ConfigLine& line : lines) {
-    const auto problem = apply_config_line(line, to);
-    if (!problem) continue;
+    const auto refusal = apply_config_line(line, to);
+    const auto damage = find_editor_damage(line);
+    if (!refusal && !damage) continue;
+    if (refusal) skipped_lines.emplace_back(problems.size(), line);
+    const ConfigError& problem = damage ? *damage : *refusal;
     const std::string place = "line " + std::to_string(line.number) + ": ";
-    problems.push_back({place + problem->message, place + problem->summary});
-    wrong_lines.push_back(line);
+    // Without a known key, only the words of a line tell what it was meant for.
+    const bool is_unknown = refusal && (refusal->summary == refusal->message);
+    const bool is_wifi = is_line_about(line, "wifi-ssid") || is_line_about(line, "wifi-password");
+    problems.push_back(
+        {.message = place + problem.message,
+         .summary = place + problem.summary,
+         .concerns_wifi = is_wifi || (is_unknown && line.text.find("wifi") != line.text.npos),
+         .concerns_ssh_keys = is_line_about(line, "ssh-key") ||
+                              (is_unknown && line.text.find("ssh") != line.text.npos)});
   }
-  for (size_t i = 0; i < problems.size(); ++i)
-    problems[i].stops = fail_safely(wrong_lines[i], lines, to);
-  for (const char* message : drop_conflicting_settings(to)) problems.push_back({message});
+  for (const auto& [index, line] : skipped_lines)
+    problems[index].stops = fail_safely(line, lines, to);
+  const bool is_wifi_incomplete = to.board.wifi_ssid.empty() != to.board.wifi_password.empty();
+  for (const char* message : drop_conflicting_settings(to))
+    problems.push_back({.message = message, .concerns_wifi = is_wifi_incomplete});
   return problems;
+}
+
+// Notepad appends ".txt", and Windows hides it.
+std::optional<ConfigError> find_misnamed_copy(const std::string& path) {
+  const std::string target = os::link_target(AT_FDCWD, path);
+  const std::string copy = (target.starts_with('/') ? target : path) + ".txt";
+  if (!os::exists(copy)) return std::nullopt;
+  return ConfigError{copy + " is not read; remove \".txt\" from its name, or delete it"};
 }
 
 Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to) {
@@ -188,7 +220,7 @@ Status erase_setting(const std::string& path, std::string_view key) {
 Status resume_erasing(const std::string& path, std::string_view key) {
   ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
   const std::string mark = "#" + std::string(key.substr(1));
-  for (const std::string_view whole : split_nonempty(without_byte_order_mark(text), '\n')) {
+  for (const std::string_view whole : os::text_lines(text)) {
     const std::string_view line = trimmed(whole);
     if (!line.starts_with(mark)) continue;
     ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));

@@ -71,12 +71,26 @@ Status set_static_address(const std::string& text, Settings& to) {
       to.board.address);
 }
 
+// A key is a row of strings, each after four bytes of length: its type, and one number for Ed25519 or
+// several for the others (RFC 4253 section 6.6).
+bool is_whole_ssh_key(std::string_view type, std::string_view key) {
+  size_t count = 0;
+  for (; key.size() >= 4; ++count) {
+    size_t size = 0;
+    for (const unsigned char byte : key.substr(0, 4)) size = size << 8 | byte;
+    if (size > key.size() - 4) return false;
+    key.remove_prefix(4 + size);
+  }
+  return key.empty() && count >= (type == "ssh-ed25519" ? 2u : 3u);
+}
+
 Status add_ssh_key(const std::string& text, Settings& to) {
   const auto words = split_nonempty(text, ' ');
-  // The key repeats its type, after four bytes of length (RFC 4253 section 6.6).
-  const bool is_key = words.size() >= 2 && from_base64(words[1]).value_or("").find(words[0]) == 4;
-  return add_if_valid(is_key, "must be the line in a file such as ~/.ssh/id_ed25519.pub", text,
-                      to.board.ssh_keys);
+  const std::string key = words.size() >= 2 ? from_base64(words[1]).value_or("") : "";
+  if (key.empty() || key.find(words[0]) != 4)
+    return invalid("must be the line in a file such as ~/.ssh/id_ed25519.pub");
+  return add_if_valid(is_whole_ssh_key(words[0], key),
+                      "the key lacks its end; copy the whole line again", text, to.board.ssh_keys);
 }
 
 // "URL" or "NAME=URL". The name becomes that of files and labels, as in check_bundle_name().

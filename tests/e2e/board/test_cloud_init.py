@@ -123,7 +123,7 @@ def wifi_and_keys(board):
 
 
 def test_edited_card(lab, laptop):
-    """Only the lines that have changed act, and a file that is empty or invalid changes nothing."""
+    """Only the lines that have changed act, and an empty file or a wrong line replaces nothing."""
     create(laptop, f"--package {laptop.package} -o yard yard y={PREFIX}.{len(lab.boards) + 1}/24", "")
     laptop.sh("ssh-keygen -qt ed25519 -N '' -f new; ssh-keygen -qt ed25519 -N '' -f guest")
     old, new, guest = (pathlib.Path(laptop.directory, f"{name}.pub").read_text().strip() for name in ("key", "new", "guest"))
@@ -148,7 +148,11 @@ def test_edited_card(lab, laptop):
     for text in ("", f"{settings}wifi-password = short\n"):
         boot_with(board, text)
         assert wifi_and_keys(board) == (["Café 1", "set-by-hand"], [guest, new])
+    report = board.boot / "edgeswarm-error.txt"
+    boot_with(board, f"{settings.replace(new, new[:60])}wifi-password = “my passphrase”\nssh-key = {old}\n")
+    assert wifi_and_keys(board) == (["Café 1", "set-by-hand"], [guest, new, old])
+    assert "lacks its end" in report.read_text() and "curly quotes" in report.read_text()
     boot_with(board, f'{settings}wifi-password = "{password}"\n')
-    assert wifi_and_keys(board) == (["12;34;", "set-by-hand"], [guest, new])
+    assert wifi_and_keys(board) == (["12;34;", "set-by-hand"], [guest, new]) and not report.exists()
     boot_with(board, f"{settings}wifi-password = none\n")
     assert wifi_and_keys(board)[0] == ["12;34;"]

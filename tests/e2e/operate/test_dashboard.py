@@ -13,6 +13,7 @@ import urllib.parse
 
 import pytest
 
+from lib.backups import key_flags
 from lib.browser import Browser
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
@@ -73,6 +74,12 @@ def keep_picture(page, name):
         page.screenshot(os.path.join(directory, name + ".png"))
 
 
+def assert_no_sideways_scrolling(page):
+    wait_for("no sideways scrolling", lambda: page.evaluate("document.documentElement.scrollWidth") <= 360)
+    assert page.evaluate("[...document.querySelectorAll('main *')].filter(one => getComputedStyle(one).overflowX === 'auto' "
+                         "&& one.scrollWidth > one.clientWidth).map(one => one.innerText)") == []
+
+
 def test_access(dashboard):
     """Only GET with the token, a local Host and no foreign Origin is answered, and nothing of the API is reachable."""
     url = dashboard.url
@@ -83,7 +90,7 @@ def test_access(dashboard):
             (403, origin + "/"), (403, origin + "/status"), (403, origin + "/" + "0" * 32 + "/status"), (403, url[:-2] + "/status"),
             (403, url + "status", "-H", "Host: example.org"), (403, url + "status", "-H", "Origin: http://example.org"),
             (405, url + "status", "-X", "DELETE"), (405, url + "status", "-d", "{}"),
-            (404, url + "secrets"), (400, url + "logs?service=../secrets")):
+            (404, url + "secrets"), (400, url + "logs?service=../secrets"), (400, url + "output?task=../secrets")):
         assert dashboard.status_of(target, *flags) == expected, (target, flags)
 
 
@@ -150,6 +157,54 @@ def test_logs_by_keyboard(page, dashboard):
     wait_for("the end of the streams' threads", lambda: dashboard.threads() == 1)
 
 
+def follow(page, board, service):
+    page.wait_text("#services", service)
+    page.evaluate(f"void followLogs('{board.get(f'/services/{service}')['ID']}')")
+
+
+def test_leaving_a_silent_log_frees_it(lab, page, dashboard):
+    lab["m1"].es("service", "create", "-d", "--name", "silent", "--init", "busybox", "sleep", "1d")
+    lab["m1"].wait_running("silent", 1)
+    for _ in range(10):
+        follow(page, lab["m1"], "silent")
+        page.wait_text("#log-state", "waiting for output")
+        page.evaluate("followLogs('')")
+    wait_for("the end of the streams' threads", lambda: dashboard.threads() == 1)
+    follow(page, lab["m1"], "web")
+    page.wait_text("#logs", MARKUP)
+    lab["m1"].es("service", "rm", "silent")
+
+
+def test_six_windows_with_logs(lab, page, dashboard):
+    """They share the six connections of one browser."""
+    with contextlib.ExitStack() as stack:
+        windows = [page, *(stack.enter_context(page.window(dashboard.url)) for _ in range(5))]
+        for window in windows:
+            follow(window, lab["m1"], "web")
+        wait_for("the logs", lambda: sorted(one.text("#log-state")[:8] for one in windows) == ["live"] * 5 + ["too many"], 60, 0.5)
+        for window in windows:
+            before = window.text("#source")
+            wait_for("a refresh", lambda: window.text("#source") not in (before, ""), 30, 0.3)
+            assert window.text("#verdict") != "No contact"
+
+
+def test_standard_error_and_filter(lab, page):
+    script = "echo apple; echo pear >&2; echo 'edgeswarm: the log is incomplete: output was lost' >&2; sleep 1d"
+    lab["m1"].es("service", "create", "-d", "--name", "fruit", "--init", "busybox", "sh", "-c", script)
+    follow(page, lab["m1"], "fruit")
+    page.wait_text("#logs", "was lost")
+    page.wait_text("#logs", "apple")
+    assert "pear" in page.text("#logs .stderr") and "apple" not in page.text("#logs .stderr")
+    assert sorted(page.text("#logs li:has(time) span").split()) == ["apple", "pear"]
+    page.evaluate("byId('log-filter').focus()")
+    page.call("Input.insertText", text="PEAR")
+    assert page.text("#logs li span") == "pear"
+    page.evaluate("byId('log-filter').select()")
+    page.press("Backspace", 8)
+    page.wait_text("#logs", "apple")
+    lab["m1"].es("service", "rm", "fruit")
+
+
 def test_markup_is_text(lab, page):
     """Labels, errors and logs are shown as they are. Names cannot contain markup."""
     manager = lab["m1"]
@@ -172,18 +227,70 @@ def test_equal_problems_count_once(lab, page):
     lab["m1"].es("service", "rm", "twin1", "twin2")
 
 
+def test_refresh_keeps_selection_and_focus(lab, page):
+    """The text of the problem changes, and another problem appears before it."""
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "zebra", "--constraint", "node.hostname==nobody", *SLEEPER)
+    page.wait_text("#problems", "zebra: ")
+    page.evaluate("""document.querySelector('#services button[aria-label$=zebra]').focus();
+        getSelection().selectAllChildren([...document.querySelectorAll('#problems code')].find(one => one.innerText.includes('zebra')))""")
+    command = page.evaluate("getSelection().toString()")
+    manager.es("service", "scale", "-d", "zebra=2")
+    manager.es("service", "create", "-d", "--name", "ant", "--constraint", "node.hostname==none", *SLEEPER)
+    page.wait_text("#problems", "ant: ")
+    page.wait_text("#services", "0 of 2")
+    assert page.evaluate("[getSelection().toString(), document.activeElement.ariaLabel]") == [command, "Logs of zebra"]
+    assert "zebra" in command
+    manager.es("service", "rm", "zebra", "ant")
+
+
+def test_failed_release(lab, page):
+    def deploy(script):
+        text = f"services: {{app: {{image: busybox, init: true, command: [sh, -c, '{script}']}}}}"
+        return lab["m1"].call("stack", "deploy", "-c", lab.write("shop.yaml", text), "shop", timeout=120).returncode
+    assert deploy("sleep 1d") == deploy("sleep 2d") == 0
+    page.wait_text("#stacks", "2, on trial")
+    assert deploy("seq 300; echo no such table >&2; exit 3") == 1
+    page.wait_text("#stacks", "3, failed")
+    page.wait_text(".failure .stderr", "no such table")
+    assert "Release 2 runs now" in page.text(".failure") and "shop_app" in page.text(".failure p").lower()
+    page.wait_text("#verdict", "1 failed release")
+    keep_picture(page, "failed-release")
+    lab["m1"].es("stack", "rm", "shop")
+
+
+def test_scheduled_job(lab, page):
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "report", "--mode", "replicated-job", "--restart-condition", "none",
+               "--label", "edgeswarm.schedule=0 3 1 1 *", "busybox", "sh", "-c", "exit $CODE")
+    page.wait_text("#services", "0 3 1 1 * (UTC), next run in ")
+    assert "has not run yet" in page.text("#services")
+    for code, result in ((0, "succeeded "), (1, "failed ")):
+        manager.es("service", "update", "-d", "--env-add", f"CODE={code}", "report")
+        assert manager.call("service", "run", "report").returncode == code
+        page.wait_text("#services .badge", result)
+    manager.es("service", "rm", "report")
+
+
 def test_board_dies_and_returns(lab, page):
-    """The page follows by itself."""
+    """The page follows by itself, and keeps one entry with the cause, the date and the length of the outage."""
     lab["w1"].power_off()
+    off_at = time.time()
     page.wait_text("#problems", "w1: down")
     assert "Down" in page.text(".node.error") and "problem" in page.evaluate("document.title")
     page.wait_text("#events", "→ down")
     keep_picture(page, "board-down")
     wait_for("the outage in the history", lambda: "node w1: " in lab["m1"].es("status", "--since", "1h"))
+    time.sleep(max(0, off_at + 60 - time.time()))
     lab["w1"].power_on()
     page.wait_text("#summary", "4 of 4 nodes ready")
+    length_s = time.time() - off_at
     page.wait_text("#past", "w1: ")
     page.wait_text("#problems", "w1: down", is_shown=False)
+    entries = [" ".join(one.split()) for one in page.evaluate(f"""[...byId('past').children]
+        .filter(one => Date.parse(one.dataset.key.split('/').at(-1)) >= {off_at * 1000}).map(one => one.innerText)""")]
+    assert len(entries) == 1 and "w1: down; check its power" in entries[0] and time.strftime("%Y") in entries[0], entries
+    assert abs(int(re.search(r"Error, (\d+) s", entries[0])[1]) - length_s) < 12, (entries, length_s)
 
 
 def test_update_progress(lab, page):
@@ -215,9 +322,46 @@ def test_stack_on_a_phone(lab, page):
     assert page.evaluate("""[...document.querySelectorAll('th')].flatMap(one => [...one.childNodes])
         .filter(node => /^green-house\\S*$/.test(node.data)).map(node => {
           const range = new Range(); range.selectNode(node); return range.getClientRects().length; })""") == [1, 1]
-    assert page.evaluate("document.documentElement.scrollWidth") <= 360
+    long_name = "a" * 63
+    lab["m1"].es("service", "create", "-d", "--name", long_name, "--constraint", "node.hostname==nobody", *SLEEPER)
+    page.wait_text("#problems", long_name)
+    assert_no_sideways_scrolling(page)
+    assert page.evaluate("[...byId('services').rows[0].cells].filter(one => one.checkVisibility())"
+                         ".map(one => getComputedStyle(one, '::before').content)") == [
+        "none", '"Running: "', '"Ports: "', '"Update: "', "none"]
     page.emulate(1280, 900)
+    lab["m1"].es("service", "rm", long_name)
     lab["m1"].es("stack", "rm", "green-house")
+
+
+def test_failed_backup(lab, page):
+    lab["m1"].call("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", "/no/such/disk", "@daily")
+    page.wait_text("#problems", "/no/such/disk")
+    assert "problem" in page.text("#verdict")
+    lab["m1"].es("backup", "schedule", "none")
+
+
+def test_lost_quorum(lab, page):
+    for name in ("m2", "m3"):
+        lab[name].power_off()
+    page.wait_text("#problems", "quorum")
+    assert "problem" in page.text("#verdict") and "4 of 4" not in page.text("#summary")
+    keep_picture(page, "no-quorum")
+    for name in ("m2", "m3"):
+        lab[name].power_on()
+    page.wait_text("#summary", "4 of 4 nodes ready")
+
+
+def test_twelve_boards(lab, page):
+    token = lab["m1"].es("join-token", "-q", "worker")
+    for number in range(2, 10):
+        lab.board(f"w{number}").es("join", token)
+    page.wait_text("#summary", "12 of 12 nodes ready")
+    page.wait_text("#legend", "highest")
+    assert len(page.text(".node h3").split()) == 12
+    page.emulate(360, 740, is_phone=True)
+    assert_no_sideways_scrolling(page)
+    page.emulate(1280, 900)
 
 
 def test_no_errors_and_no_foreign_requests(page, dashboard):
@@ -231,7 +375,7 @@ def test_lost_contact(lab, page, dashboard):
     """The page says when the daemon hangs or is gone, or the command has ended, and recovers when it can."""
     with lab["m1"].frozen():
         page.wait_text("#contact", "the daemon does not answer")
-        assert page.text("#verdict") == "No contact"
+        assert page.text("#verdict") == "No contact" and "ready" not in page.text("header")
         keep_picture(page, "lost")
     page.wait_text("#contact", "Lost contact", is_shown=False)
     lab["m1"].stop_daemon()

@@ -42,8 +42,7 @@ def hooks(lab):
 @pytest.fixture(scope="module")
 def reader(lab, hooks):
     with laptop_or_skip(lab) as laptop, laptop_engine(lab) as environment:
-        os.makedirs(f"{laptop.directory}/build/packages")
-        shutil.move(laptop.build_package(), f"{laptop.directory}/build/packages")
+        shutil.move(laptop.build_package(), os.path.dirname(lab.binary))
         subprocess.run(["docker", "import", make_python_image(lab), "python:3-slim"], env=environment, check=True)
         hub = Registry(lab, is_private=False)
         for image in ("library/postgres:15-alpine", "library/busybox:latest"):

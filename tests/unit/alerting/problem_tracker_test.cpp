@@ -90,6 +90,22 @@ TEST_CASE("a fault that keeps returning is posted once, also across a change of 
   }
 }
 
+TEST_CASE("a node that returns keeps the cause of its outage") {
+  ProblemTracker tracker(1);
+  int64_t now_s = 0;
+  for (const auto& [word, cause] :
+       {std::pair("a~", "no answer"), {"a", "down"}, {"a", "responds, but is not connected"}}) {
+    for (int i = 0; i < 3; ++i, now_s += 5) {
+      Observation observation{{seconds(now_s).ns}, kStart + seconds(now_s), {}, {}, true};
+      observation.problems.push_back(problem(word));
+      observation.problems.back().cause = cause;
+      tracker.observe(observation, {});
+    }
+  }
+  REQUIRE(tracker.history().records.size() == 1);
+  CHECK(tracker.history().records[0].cause == "down");
+}
+
 TEST_CASE("what is posted, and when") {
   struct Case {
     const char* what;

@@ -68,8 +68,10 @@ TEST_CASE("a habit from another program leads to the command that does the same"
            {"backup status", "backup schedule"},
            {"backup verify site.backup", "backup inspect FILE"},
            // Compose
-           {"compose up -d", "stack deploy -c FILE STACK"},
-           {"up", "stack deploy -c FILE STACK"},
+           {"compose up -d", "stack deploy"},
+           {"up", "stack deploy"},
+           {"rollback", "stack rollback STACK"},
+           {"run web ls", "stack run SERVICE COMMAND"},
            {"compose down", "stack rm STACK"},
            {"compose ps", "stack ps STACK"},
            {"compose ls", "stack ls"},

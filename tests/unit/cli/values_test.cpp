@@ -139,7 +139,7 @@ TEST_CASE("a file of environment variables") {
                                           "ES_TEST_UNKNOWN"});
   const auto bad = with("GOOD=1\nBAD NAME=1\n");
   REQUIRE(!bad.ok());
-  CHECK(bad.error().message == path + ":2: variable name 'BAD NAME' contains white space");
+  CHECK(bad.error().message == path + ":2: must be NAME=VALUE, without white space in the name");
   CHECK(!with("=1\n").ok());
   CHECK(!with(std::string(2 << 20, 'x')).ok());
   ::unlink(path.c_str());

@@ -19,7 +19,9 @@ struct DockerCommand {
 // `docker image X` and `docker container X` are mostly the same as `docker X`, and are not listed
 // again.
 constexpr DockerCommand kDockerCommands[] = {
-    {"run,create", "use `edgeswarm service create`"},
+    {"run",
+     "use `edgeswarm stack run SERVICE COMMAND`, or for a new service `edgeswarm service create`"},
+    {"create", "use `edgeswarm service create`"},
     {"update", "use `edgeswarm service update`"},
     {"rm", "use `edgeswarm service rm`"},
     {"pause", "use `edgeswarm service scale SERVICE=0`"},
@@ -62,14 +64,14 @@ constexpr Habit kHabits[] = {
     {"service stats,compose stats", "stats SERVICE"},
     {"service edit,service set,edit,patch,set", "service update SERVICE"},
     {"service undo,service revert,rollout undo", "service rollback SERVICE"},
-    {"stack undo,stack revert", "stack rollback STACK"},
+    {"rollback,undo,revert,stack undo,stack revert", "stack rollback STACK"},
     {"stack releases,rollout history", "stack history STACK"},
     {"describe", "service inspect --pretty SERVICE"},
     {"expose", "service update --publish-add PORT SERVICE"},
     {"delete", "service rm SERVICE"},
     {"ls,list,get,get all,get deployments,get services,get svc", "service ls"},
-    {"up,apply,service deploy,stack apply,stack create,stack update,compose up",
-     "stack deploy -c FILE STACK"},
+    {"up,compose up", "stack deploy"},
+    {"apply,service deploy,stack apply,stack create,stack update", "stack deploy -c FILE STACK"},
     {"stack diff", "stack deploy --dry-run -c FILE STACK"},
     {"down,compose down", "stack rm STACK"},
     {"stack status,compose ps", "stack ps STACK"},

@@ -5,6 +5,7 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/spec/values.h"
 #include "services/shared/status/alert_receiver.h"
 
@@ -17,7 +18,7 @@ constexpr size_t kMaxAlertsFileBytes = 128 << 10;
 // As with curl, "@FILE" stands for the file's text, which keeps a secret out of the process list.
 Result<std::string> value_or_file(const std::string& text) {
   if (!text.starts_with('@')) return text;
-  ES_TRY(const std::string content, read_input(text.substr(1), 16 << 10));
+  ES_TRY(const std::string content, read_text_input(text.substr(1), 16 << 10));
   return std::string(trimmed(content));
 }
 
@@ -52,7 +53,7 @@ Status complete_and_check(schema::AlertRequest& request) {
 
 // Checks each alert as a manager would.
 Result<std::vector<schema::AlertRequest>> read_alerts_file(const std::string& path) {
-  ES_TRY(const std::string text, os::read_file(path, kMaxAlertsFileBytes));
+  ES_TRY(const std::string text, os::read_text_file(path, kMaxAlertsFileBytes));
   ES_TRY(auto alerts, parse_alert_lines(text));
   for (schema::AlertRequest& one : alerts) {
     if (const Status valid = complete_and_check(one); !valid.ok())

@@ -29,7 +29,7 @@ Result<schema::BundledSchedule> parse_bundled_schedule(const std::string& text) 
         "must be `none`, or like \"@daily --node pi-1 --dir /media/BACKUP --key-file FILE\"");
   spec.schedule = joined_with(words, " ");
   ES_CHECK(check_backup_spec(spec));
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(unused, key_file, true));
+  ES_TRY(const crypto::Secret passphrase, read_new_passphrase(unused, key_file));
   return schema::BundledSchedule{spec, node, base64(passphrase.view())};
 }
 

@@ -1,5 +1,9 @@
 #include "services/client/cli/args/settings_flags.h"
 
+#include <sys/stat.h>
+
+#include <cerrno>
+
 #include "core/base/printable.h"
 #include "platform/linux/os/file.h"
 #include "services/shared/config/config_file.h"
@@ -14,6 +18,11 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
       "config", "FILE",
       "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
       [&](const std::string& path) -> Status {
+        // The unit names this file, which `cmake --install` does not make. A link without its target is an
+        // error, because the card with the settings may not be mounted.
+        if (struct stat info{}; path == config::kDefaultConfigFile &&
+                                lstat(path.c_str(), &info) != 0 && errno == ENOENT)
+          return {};
         ES_TRY(const auto problems, config::apply_config_file(path, to));
         for (const config::ConfigError& problem : problems) {
           if (problem.stops == config::ConfigError::Stops::kDaemon) return invalid(problem.message);

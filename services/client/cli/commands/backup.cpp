@@ -104,11 +104,17 @@ Result<std::shared_ptr<backup::BackupReader>> open_verified(Call& call, const st
          is_on_backup_disk(path) ? os::FileHandle() : open_backup(path, key_file));
   // A local file must open while no board answers.
   if (!file) ES_CHECK(select_manager(call));
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  if (!file) return backup::verify_scheduled(call.endpoint, path, passphrase.view());
-  if (is_read_once) return backup::verify_with_base(std::move(file), path, passphrase.view());
-  ES_TRY(file, make_seekable(std::move(file)));
-  return backup::verify_with_base(from_start(file), path, passphrase.view());
+  ES_TRY(const auto passphrases, read_passphrases(call.console, key_file));
+  const bool is_scheduled = !file;
+  if (!is_scheduled && is_read_once && passphrases.size() == 1)
+    return backup::verify_with_base(std::move(file), path, passphrases[0].view());
+  if (!is_scheduled) {
+    ES_TRY(file, make_seekable(std::move(file)));
+  }
+  return open_with_any(passphrases, [&](std::string_view passphrase) {
+    return is_scheduled ? backup::verify_scheduled(call.endpoint, path, passphrase)
+                        : backup::verify_with_base(from_start(file), path, passphrase);
+  });
 }
 
 // The result must not outlive `file`. Damaged data is only a warning here, because the user has named it.
@@ -214,7 +220,7 @@ Result<int> backup_create(Call& call) {
     return conflict(paths[0] + " exists, and --data-dir saves only one board; name a new file");
   if (replaces && earlier.st_size > 0) ES_CHECK(check_backup_may_replace(paths[0]));
 
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
+  ES_TRY(const crypto::Secret passphrase, read_new_passphrase(call.console, key_file));
   std::vector<backup::ListedPart> parts;
   uint64_t size_bytes = 0;
   const auto write = [&](int file) -> Status {
@@ -369,10 +375,12 @@ Result<int> backup_restore(Call& call) {
 
   ES_TRY(os::FileHandle given, open_backup(paths[0], key_file));
   ES_CHECK(backup::check_board(call.endpoint));  // before the time that a large file takes
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(const auto passphrases, read_passphrases(call.console, key_file));
   ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
-  ES_TRY(const auto verified,
-         backup::verify_with_base(from_start(file), paths[0], passphrase.view()));
+  const auto verify = [&](std::string_view passphrase) {
+    return backup::verify_with_base(from_start(file), paths[0], passphrase);
+  };
+  ES_TRY(const auto verified, open_with_any(passphrases, verify));
   ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, *verified));
   return kExitSuccess;
 }

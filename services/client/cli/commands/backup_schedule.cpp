@@ -106,7 +106,7 @@ Result<int> backup_schedule(Call& call) {
     return syntax.usage_error(valid.error().message);
   ES_TRY(const Json found, engine.get("/nodes/" + path_escape(node)));
   spec.node = NodeId::parse(text_at(found, "/ID")).value_or(NodeId());
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
+  ES_TRY(const crypto::Secret passphrase, read_new_passphrase(call.console, key_file));
   // A new connection, because the daemon closes one that is idle while the user types.
   engine = EngineClient(call.endpoint);
   ES_CHECK(engine.post(kBackupSchedulePath, json::write(schema::BackupScheduleRequest{

@@ -24,7 +24,7 @@ Result<int> login(Call& call) {
   if (user.empty() && !reads_input) user = prompt(call.console, "Username: ", false);
   if (user.empty()) return syntax.usage_error("missing user name; use --username");
   ES_TRY(std::string password,
-         reads_input ? read_input("-", 16 << 10) : prompt(call.console, "Password: ", true));
+         reads_input ? read_text_input("-", 16 << 10) : prompt(call.console, "Password: ", true));
   password.erase(password.find_last_not_of("\r\n") + 1);
   if (password.empty() || !is_utf8(password))
     return invalid("the password is empty, or is not UTF-8 text");

@@ -89,11 +89,10 @@ constexpr Duration kUnfenceSettleTime = seconds(3);
 // Returns the first word of a file, or of standard input for "-". Errors: kIo, kInvalid.
 Result<std::string> read_token(const std::string& path) {
   const std::string name = path == "-" ? "standard input" : path;
-  ES_TRY(const std::string text, read_input(path, kMaxTokenBytes + 1));
+  ES_TRY(const std::string text, read_text_input(path, kMaxTokenBytes));
   constexpr const char* kBlanks = " \t\r\n";
   const size_t from = text.find_first_not_of(kBlanks);
-  if (from == text.npos || text.size() > kMaxTokenBytes)
-    return invalid("no token found in " + name);
+  if (from == text.npos) return invalid("no token found in " + name);
   return text.substr(from, text.find_first_of(kBlanks, from) - from);
 }
 

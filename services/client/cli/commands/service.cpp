@@ -3,6 +3,7 @@
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/project_names.h"
 #include "services/client/cli/args/spec_edits.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -248,7 +249,7 @@ Result<int> service_run(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
-  const std::string& name = names.front();
+  const std::string name = expand_service_name(call, names.front());
   ES_CHECK(engine.post("/edgeswarm/v1/services/" + path_escape(name) + "/run"));
   call.console.out(name + "\n");
   if (!options.detach) ES_CHECK(wait_for_run(call.console, engine, name, options.quiet));

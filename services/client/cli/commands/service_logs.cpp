@@ -98,6 +98,7 @@ struct LogsOptions {
   bool timestamps = false;
   bool raw = false;
   bool details = false;
+  bool keeps_stderr = false;  // as Docker; otherwise, a pipe gets all lines, as from Compose
   std::string tail = "all";
   std::string since;
   PrefixOptions prefix;
@@ -190,10 +191,6 @@ std::string shown_details(const LogLine& line) {
   return out.empty() ? out : one_line(out) + " ";
 }
 
-void print_frame(const Console& console, const StreamFrame& frame, const std::string& text) {
-  (frame.from_stderr ? console.err : console.out)(text);
-}
-
 // `position`: null unless another manager may continue the stream.
 Status stream_logs(const Console& console, EngineClient& engine, EngineClient& names,
                    const LogSource& source, const LogsOptions& options, LogPosition* position) {
@@ -205,23 +202,25 @@ Status stream_logs(const Console& console, EngineClient& engine, EngineClient& n
   // For standard output and standard error: the task whose last line has not ended
   std::array<std::optional<std::string>, 2> open_lines;
   const auto on_frame = [&](const StreamFrame& frame) -> Status {
+    const bool is_stderr = frame.from_stderr && options.keeps_stderr;
+    const auto& print = is_stderr ? console.err : console.out;
     if (!has_details) {
-      print_frame(console, frame, std::string(frame.text));
+      print(frame.text);
       return {};
     }
     ES_TRY(const LogLine line, parse_log_line(frame.text, has_time));
     if (position != nullptr && !position->is_new(line)) return {};
     std::string text(line.text);
-    std::optional<std::string>& open_line = open_lines[frame.from_stderr ? 1 : 0];
+    std::optional<std::string>& open_line = open_lines[is_stderr ? 1 : 0];
     const std::string task = line.detail("com.docker.swarm.task.id");
     if (open_line != task) {
-      if (open_line) print_frame(console, frame, "\n");
+      if (open_line) print("\n");
       text = (options.timestamps ? std::string(line.time) + " " : "") +
              (options.raw ? "" : prefix.of(line)) + (options.details ? shown_details(line) : "") +
              text;
     }
     open_line = text.ends_with('\n') ? std::nullopt : std::optional(task);
-    print_frame(console, frame, text);
+    print(text);
     return {};
   };
   http::ClientRequest request;
@@ -272,6 +271,7 @@ Result<int> service_logs(Call& call) {
   const bool is_container = call.command.group() == "container";
   const std::string command(call.command.name);
   const bool is_stack = call.command.group() == "stack";
+  options.keeps_stderr = !is_container && !is_stack;
   const std::string name = is_stack ? " shop" : " web";
   Syntax syntax(call, {command + name, command + " -f --tail 20" + name,
                        command + " --since 10m --timestamps" + name});

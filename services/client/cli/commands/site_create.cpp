@@ -12,6 +12,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/text_file.h"
 #include "services/client/bundles/key_files.h"
 #include "services/client/bundles/least_version.h"
 #include "services/client/bundles/packing.h"
@@ -102,7 +103,7 @@ Status read_ssh_keys(SiteRequest& request) {
     if (os::exists(path)) paths.push_back(path);
   }
   for (const std::string& path : paths) {
-    ES_TRY(const std::string text, os::read_file(path, kMaxSharedSettingsBytes));
+    ES_TRY(const std::string text, os::read_text_file(path, kMaxSharedSettingsBytes));
     const std::string key(trimmed(text));
     config::Settings settings;
     if (key.find('\n') != key.npos ||
@@ -182,7 +183,7 @@ Result<CardFiles> card_files(const Console& console, const SiteRequest& request,
                              const std::vector<std::string>& settings) {
   CardFiles files;
   for (const std::string& text : settings) {
-    ES_TRY(files.own.emplace_back(), site::cloud_init_files(text));
+    files.own.emplace_back() = site::cloud_init_files(text);
     files.own.back()["edgeswarm.conf"] = text;
   }
   config::Settings first;
@@ -272,7 +273,8 @@ Status create_site(const Console& console, SiteRequest& request) {
   const std::string public_file = own_directory + "/" + request.name + ".pub";
   ES_CHECK(check_site_is_new(request, public_file));
   if (!request.settings_file.empty()) {
-    ES_TRY(plan.shared_settings, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
+    ES_TRY(plan.shared_settings,
+           os::read_text_file(request.settings_file, kMaxSharedSettingsBytes));
   }
   ES_CHECK(read_ssh_keys(request));
   // A key that exists is never replaced, because boards may trust it.

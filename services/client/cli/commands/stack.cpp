@@ -38,12 +38,6 @@ using compose::StackObject;
 constexpr const char* kNoComposeFile =
     "missing compose file: there is no compose.yaml here; use -c FILE";
 
-// Without -c, takes the files that Docker Compose would. Returns false if there is none.
-bool add_default_file(std::vector<std::string>& files) {
-  if (files.empty()) files = compose::find_default_files();
-  return !files.empty();
-}
-
 struct ProjectOptions {
   std::vector<std::string> files;
   std::vector<std::string> profiles;
@@ -52,7 +46,7 @@ struct ProjectOptions {
   void declare(Syntax& syntax) {
     syntax.texts(files, "c,compose-file", "FILE",
                  "Compose file, or \"-\" for standard input; later files override earlier ones "
-                 "(default: compose.yaml)");
+                 "(default: COMPOSE_FILE, or compose.yaml)");
     syntax.texts(profiles, "profile", "NAME", "Enable the services of a profile");
     syntax.texts(env_files, "env-file", "FILE",
                  "Read the variables of the compose files from this file (default .env)");
@@ -216,7 +210,6 @@ Result<int> stack_deploy(Call& call) {
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
   auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
   if (resolve.empty()) resolve = pulls ? "always" : "changed";
   if (pulls && resolve != "always")
     return syntax.usage_error("--pull means --resolve-image always; use only one of them");
@@ -224,6 +217,7 @@ Result<int> stack_deploy(Call& call) {
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
   ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
+  if (!project.document) return syntax.usage_error(kNoComposeFile);
   if (project.name.empty())
     return syntax.usage_error("missing STACK, and the compose file has no key name");
   if ((options.is_in_place || options.adopts) && !call.endpoint.starts_with('/'))
@@ -254,9 +248,9 @@ Result<int> stack_config(Call& call) {
   Syntax syntax(call, {"stack config -c base.yaml -c field.yaml"});
   source.declare(syntax);
   if (const auto code = syntax.parse()) return *code;
-  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
 
   ES_TRY(compose::Project project, source.load(""));
+  if (!project.document) return syntax.usage_error(kNoComposeFile);
   if (project.name.empty()) project.name = "stack";
   // A file that others include may have only networks or volumes.
   const compose::Value& document = project.document;

@@ -136,7 +136,7 @@ void warn_of_old_package(const Console& console, const SshUrl& url, const BoardS
 
 }  // namespace
 
-// Knows the names that `./dev package` and `./dev release` give.
+// Knows the names that `./dev package` and `./dev release` give, and the place of `./dev install`.
 Result<std::string> find_package(const std::string& given, const std::string& version,
                                  const std::string& architecture) {
   if (!given.empty() && !os::DirectoryReader(given)) return given;
@@ -145,7 +145,8 @@ Result<std::string> find_package(const std::string& given, const std::string& ve
     std::string program(PATH_MAX, '\0');
     size_t size = program.size();
     program.resize(uv_exepath(program.data(), &size) == 0 ? size : 0);
-    directories = {".", "build/packages", program.substr(0, program.rfind('/'))};
+    const std::string bin = program.substr(0, program.rfind('/'));
+    directories = {".", "build/packages", bin, bin.substr(0, bin.rfind('/')) + "/share/edgeswarm"};
   }
   const std::string name = "edgeswarm_" + architecture + ".deb";
   const std::string of_release = "edgeswarm_" + version + "_" + architecture + ".deb";

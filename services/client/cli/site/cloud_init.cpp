@@ -121,11 +121,9 @@ Result<BootFiles> published_packages(const Console& console) {
 
 }  // namespace
 
-Result<BootFiles> cloud_init_files(const std::string& settings) {
+BootFiles cloud_init_files(const std::string& settings) {
   config::Settings card;
   config::apply_config(settings, card);
-  if (!is_utf8(card.board.wifi_ssid) || !is_utf8(card.board.wifi_password))
-    return invalid("wifi-ssid or wifi-password is not in UTF-8; save the settings as UTF-8");
   return BootFiles{{"user-data", seed_user_data(card)},
                    {"meta-data", "dsmode: local\ninstance-id: edgeswarm-" + card.hostname + "\n"},
                    {"network-config", seed_network_config(card.board)}};

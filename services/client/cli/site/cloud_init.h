@@ -14,7 +14,7 @@ using BootFiles = std::map<std::string, std::string>;  // contents by file name
 
 // Returns user-data, meta-data and network-config for the card whose edgeswarm.conf is `settings`,
 // which must be valid. They have no secret of the cluster. Errors: kInvalid.
-Result<BootFiles> cloud_init_files(const std::string& settings);
+BootFiles cloud_init_files(const std::string& settings);
 
 // Returns the Debian packages at `path`, a file or a directory. "none" is for the card image. If
 // `path` is empty, downloads those of this version; a build that is not part of a release warns and

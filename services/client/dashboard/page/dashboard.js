@@ -4,6 +4,7 @@
 
 const POLL_INTERVAL_MS = 2000;
 const POLL_TIMEOUT_MS = 9000;  // above that of the server, whose error says more
+const OUTPUT_TIMEOUT_MS = 15000;
 const HISTORY_MS = 24 * 3600e3;
 const MIN_PLOT_MS = 120e3;
 const MAX_SAMPLE_GAP_MS = 150e3;  // samples that are further apart are not joined by a line; the boards keep one a minute
@@ -21,6 +22,7 @@ const plural = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 const percent = ratio => `${Math.round(ratio * 100)}%`;
 const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
 const clock = time => new Date(time).toLocaleTimeString([], {hourCycle: 'h23'});
+const dateAndClock = time => new Date(time).toLocaleString([], {hourCycle: 'h23'});
 const taskName = task => task.Slot ? `${task.Service}.${task.Slot}` : task.Service;
 
 // element('span muted', 'text') is <span class="muted">text</span>. Children that are not set are left out.
@@ -32,16 +34,44 @@ function element(tagAndClasses, ...children) {
   return made;
 }
 
-// Replaces only what has changed, so that the focus and selected text outlast a refresh.
+// A refresh finds an element with a key again, even if others before it have come or gone.
+function keyed(key, made) {
+  made.dataset.key = key;
+  return made;
+}
+
+function patch(old, child) {
+  if (old.isEqualNode(child)) return;
+  if (old.nodeName !== child.nodeName) return old.replaceWith(child);
+  if (old.nodeType === Node.TEXT_NODE) return void (old.data = child.data);
+  for (const name of old.getAttributeNames()) if (!child.hasAttribute(name)) old.removeAttribute(name);
+  for (const {name, value} of child.attributes) {
+    if (name === 'style') old.style.cssText = value;  // the Content-Security-Policy forbids the attribute
+    else if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  }
+  setChildren(old, [...child.childNodes]);
+}
+
+// Changes only the texts and attributes that differ, so that the focus and selected text outlast a refresh.
 function setChildren(parent, children) {
-  const focused = parent.contains(document.activeElement) && document.activeElement.value;
+  const keyOf = node => node?.dataset?.key;
+  const keys = new Set(children.map(keyOf));
+  for (const old of [...parent.childNodes]) if (keyOf(old) && !keys.has(keyOf(old))) old.remove();
   children.forEach((child, i) => {
-    const old = parent.childNodes[i];
-    if (!old) parent.append(child);
-    else if (!old.isEqualNode(child)) old.replaceWith(child);
+    const here = parent.childNodes[i] ?? null;
+    const old = keyOf(here) === keyOf(child) ? here : keyOf(child) && [...parent.childNodes].slice(i).find(one => keyOf(one) === keyOf(child));
+    if (!old || old !== here) parent.insertBefore(old || child, here);
+    if (old) patch(old, child);
   });
   while (parent.childNodes.length > children.length) parent.lastChild.remove();
-  if (focused) [...parent.querySelectorAll('button')].find(one => one.value === focused)?.focus({preventScroll: true});
+}
+
+// A phone shows no head of a table, so each cell carries the name of its column.
+function setRows(id, rows) {
+  const heads = byId(id).closest('table').tHead.rows[0].cells;
+  for (const row of rows)
+    [...row.cells].forEach((cell, i) => { if (i > 0 && !cell.querySelector('button')) cell.dataset.label = heads[i].textContent; });
+  setChildren(byId(id), rows);
 }
 
 // A screen reader would repeat a text that is set again.
@@ -76,6 +106,7 @@ function toneOf(status, object, name) {
   return status.Problems.find(one => one.Object === object && one.Name === name)?.Severity ?? 'good';
 }
 
+const hasFailed = stack => stack.Phase === 'failed' && !stack.Stopped;
 const floatingAddress = status => status.Self.FloatingAddr?.split('/')[0];
 
 function showVerdict(text, tone) {
@@ -94,6 +125,8 @@ function groupedProblems(problems) {
   }
   return groups;
 }
+
+const problemKey = problem => `${problem.Kind}/${problem.Name}`;
 
 function problemParts(problem) {
   return [
@@ -114,18 +147,19 @@ function showProblems(status) {
   const isCluster = status.Scope === 'cluster';
   const ready = status.Nodes.filter(node => node.State === 'ready').length;
   const running = status.Nodes.reduce((sum, node) => sum + node.Running, 0);
-  showVerdict((count ? plural(count, 'problem') : 'No problems') + (isCluster ? '' : ` on ${status.Self.Name}`),
-              status.Problems[0]?.Severity ?? 'good');
+  const failed = (status.Stacks ?? []).filter(hasFailed).length;
+  const verdict = count ? plural(count, 'problem') : failed ? plural(failed, 'failed release') : 'No problems';
+  showVerdict(verdict + (isCluster ? '' : ` on ${status.Self.Name}`), status.Problems[0]?.Severity ?? (failed ? 'warning' : 'good'));
   setText('summary', !isCluster ? 'Only this node is shown; a manager shows the cluster.' :
     `${ready} of ${plural(status.Nodes.length, 'node')} ready · ${plural(status.Services.length, 'service')} · ` +
     `${plural(running, 'task')} running` + (floatingAddress(status) ? ` · floating address ${floatingAddress(status)}` : ''));
   setText('source', `from ${status.Self.Name} at ${clock(Date.now())}`);
   byId('problems-section').hidden = !count;
-  setChildren(byId('problems'), problems.map(problem => element(
+  setChildren(byId('problems'), problems.map(problem => keyed(problemKey(problem), element(
     `li card ${problem.Severity}`,
     element('span badge', capitalized(problem.Severity)),
     ...problemParts(problem),
-    ...consequencesOf(problem, status).map(one => element('div consequence', ...problemParts(one))))));
+    ...consequencesOf(problem, status).map(one => keyed(problemKey(one), element('div consequence', ...problemParts(one))))))));
 }
 
 function bar(used, reserved, isHigh) {
@@ -219,49 +253,103 @@ function memoryCell(status, service) {
   return element('td wide', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved));
 }
 
-function showStacks(status) {
+const lastOutputs = new Map();  // by the ID of a task: its last lines; empty while they are fetched
+
+function lastOutputOf(task) {
+  if (!lastOutputs.has(task)) {
+    const lines = [];
+    lastOutputs.set(task, lines);
+    readLog(`output?task=${encodeURIComponent(task)}`, AbortSignal.timeout(OUTPUT_TIMEOUT_MS), more => lines.push(...more))
+      .catch(() => setTimeout(() => lastOutputs.delete(task), OUTPUT_TIMEOUT_MS));
+  }
+  return lastOutputs.get(task);
+}
+
+function aftermathText(stack, good) {
+  if (stack.First) return 'There is no release to go back to.';
+  if (stack.Phase !== 'failed') return '';
+  const kept = stack.Kept?.length ? `, except for ${stack.Kept.join(', ')}, which did not go back` : '';
+  return good ? `Release ${good} runs now${kept}.` : `The stack went back${kept}.`;
+}
+
+function failureRow(stack, good) {
+  const lines = stack.FailedTask ? lastOutputOf(stack.FailedTask) : [];
+  const output = element('ol log', ...lines.map(line => element(line.isError ? 'li stderr' : 'li', element('span', line.text))));
+  const cell = element('td failure', element('p', capitalized(stack.Cause ?? 'the release has failed')),
+    element('p', element('b', aftermathText(stack, good))), lines.length > 0 && output);
+  cell.colSpan = 5;
+  return keyed(`${stack.Name}/failure`, element('tr', cell));
+}
+
+function showStacks(status, details) {
   const stacks = status.Stacks ?? [];
-  const tone = stack => stack.Stopped ? '' : {succeeded: 'good', failed: 'error'}[stack.Phase] ?? 'warning';
+  const phase = stack => stack.Stopped ? 'stopped' : stack.Phase !== 'succeeded' ? stack.Phase :
+    {'running': 'on trial', 'ended crashing': 'was crashing'}[stack.Trial] ?? stack.Phase;
+  const tone = stack => ({stopped: '', succeeded: 'good', failed: 'error'})[phase(stack)] ?? 'warning';
+  for (const task of lastOutputs.keys()) if (!stacks.some(stack => stack.FailedTask === task)) lastOutputs.delete(task);
   byId('stacks-section').hidden = !stacks.length;
-  setChildren(byId('stacks'), stacks.map(stack => element('tr', element('th', stack.Name),
-    element('td', element(`span badge ${tone(stack)}`, `${stack.Release}, ${stack.Stopped ? 'stopped' : stack.Phase}`)),
-    element('td wide muted', new Date(stack.CreatedAt).toLocaleString([], {hourCycle: 'h23'})),
-    element('td wide muted', stack.Origin.User ?? '–'), element('td muted', stack.Origin.Commit ?? '–'))));
+  setRows('stacks', stacks.flatMap(stack => [
+    keyed(stack.Name, element('tr', element('th', stack.Name),
+      element('td', element(`span badge ${tone(stack)}`, `${stack.Release}, ${phase(stack)}`)),
+      element('td wide muted', dateAndClock(stack.CreatedAt)),
+      element('td wide muted', stack.Origin.User ?? '–'), element('td muted', stack.Origin.Commit ?? '–'))),
+    ...(['failed', 'rolling back'].includes(phase(stack)) ? [failureRow(stack, details.GoodReleases[stack.Name])] : [])]));
 }
 
 function showVolumes(status) {
   const volumes = (status.Volumes ?? []).filter(volume => volume.State === 'bound');
   byId('volumes-section').hidden = !volumes.length;
-  setChildren(byId('volumes'), volumes.map(volume => element('tr', element('th', volume.Name), element('td', volume.Node),
+  setRows('volumes', volumes.map(volume => element('tr', element('th', volume.Name), element('td', volume.Node),
     volume.MaxAgeSeconds ? element('td', element(`span badge ${toneOf(status, 'volume', volume.Name)}`, volume.Mirror)) : element('td muted', 'none'),
     volume.InBackup ? element('td', `${ageText(status.Backup.AgeSeconds ?? 0)} old`) : element('td muted', 'none'))));
 }
 
+// What has followed from the loss of a board belongs to the entry of that board.
 function showPast(entries) {
-  const items = entries.filter(entry => entry.EndedAt).reverse().map(entry => {
+  const ended = entries.filter(entry => entry.EndedAt);
+  const overlap = (a, b) => new Date(a.BeganAt) <= new Date(b.EndedAt ?? Date.now()) && new Date(b.BeganAt) <= new Date(a.EndedAt);
+  const causeOf = entry => entry.CausedBy &&
+    entries.find(one => kLossKinds.includes(one.Kind) && one.Name === entry.CausedBy && overlap(entry, one));
+  const items = ended.filter(entry => !causeOf(entry)).reverse().map(entry => {
     const length = Math.max(0, new Date(entry.EndedAt) - new Date(entry.BeganAt)) / 1000;
-    return element(`li ${entry.Severity}`, element('time', clock(entry.BeganAt)),
+    const affected = [...new Set(ended.filter(one => causeOf(one) === entry).map(one => one.Name || one.Object))];
+    const cause = entry.Cause + (affected.length ? ` (affected: ${affected.join(', ')})` : '');
+    return keyed(`${problemKey(entry)}/${entry.BeganAt}`, element(`li ${entry.Severity}`, element('time', dateAndClock(entry.BeganAt)),
       element('span badge', entry.Severity === 'event' ? 'Event' : `${capitalized(entry.Severity)}, ${ageText(length)}`),
-      entry.Name ? element('span', element('b', entry.Name), `: ${entry.Cause}`) : element('span', capitalized(entry.Cause)));
+      entry.Name ? element('span', element('b', entry.Name), `: ${cause}`) : element('span', capitalized(cause))));
   });
   byId('past-section').hidden = !items.length;
   setChildren(byId('past'), items);
 }
 
-function serviceRow(status, service) {
+function lastResultText(service, job) {
+  if (service.Job.Running) return 'running';
+  if (job.LastRun === 'never') return 'has not run yet';
+  const isComplete = service.Completed > 0 && service.Completed >= service.Desired;
+  return `${service.Failed ? 'failed' : isComplete ? 'succeeded' : 'started'} ${job.LastRun}`;
+}
+
+function scheduleText(job) {
+  return job.Schedule === 'manual' ? 'runs only by hand' : `${job.Schedule} (${job.TimeZone ?? 'UTC'}), next run ${job.NextRun}`;
+}
+
+// `job`: only for a job with a schedule.
+function serviceRow(status, service, job) {
   const button = element('button', 'Logs');
   button.value = service.ID;
   button.setAttribute('aria-label', `Logs of ${service.Name}`);
-  const running = service.Mode?.endsWith('job') ? `${service.Running}, ${service.Completed} done` : `${service.Running} of ${service.Desired}`;
-  return element('tr', element('th', service.Name),
-    element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, service.Suspended ? 'stopped' : running)),
-    portsCell(status, service), memoryCell(status, service), element('td wide muted', service.Image), updateCell(service), element('td', button));
+  const running = job ? lastResultText(service, job) :
+    service.Mode?.endsWith('job') ? `${service.Running}, ${service.Completed} done` : `${service.Running} of ${service.Desired}`;
+  return keyed(service.ID, element('tr', element('th', service.Name),
+    element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, service.Suspended ? 'stopped' : running),
+      job && !service.Suspended && element('p muted schedule', scheduleText(job))),
+    portsCell(status, service), memoryCell(status, service), element('td wide muted', service.Image), updateCell(service), element('td', button)));
 }
 
-function showServices(status) {
+function showServices(status, details) {
   const none = element('td muted', 'No services');
   none.colSpan = 7;
-  setChildren(byId('services'), status.Services.length ? status.Services.map(one => serviceRow(status, one)) : [element('tr', none)]);
+  setRows('services', status.Services.length ? status.Services.map(one => serviceRow(status, one, details.Jobs[one.ID])) : [element('tr', none)]);
   const select = byId('log-service');
   const chosen = select.value;
   setChildren(select, [new Option('Choose a service', ''), ...status.Services.map(one => new Option(one.Name, one.ID))]);
@@ -280,7 +368,8 @@ function eventText({Type: type, Action: action, Actor: {Attributes: attributes =
 }
 
 function showEvents(events) {
-  const items = events.reverse().map(event => element('li', element('time', clock(event.time * 1000)), eventText(event)));
+  const items = events.reverse().map(
+    event => keyed(`${event.timeNano}/${event.Actor.ID}`, element('li', element('time', clock(event.time * 1000)), eventText(event))));
   setChildren(byId('events'), items.length ? items : [element('li muted', 'No events yet')]);
 }
 
@@ -356,43 +445,57 @@ function showPlots() {
 const taskNames = new Map();  // by ID, of the tasks of the service whose logs are shown
 let logAbort = new AbortController();
 
+function filterLogLine(item) {
+  item.hidden = !item.textContent.toLowerCase().includes(byId('log-filter').value.toLowerCase());
+}
+
 function addLogLines(lines) {
   const list = byId('logs');
   const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30;
-  for (const line of lines.slice(-MAX_LOG_LINES)) {
-    const [, time, details, text] = /^(\S*) (\S*) ?(.*)$/s.exec(line) ?? [line, '', '', line];
-    const task = /com\.docker\.swarm\.task\.id=(\w+)/.exec(details)?.[1] ?? '';
+  for (const {time, task, text, isError} of lines.slice(-MAX_LOG_LINES)) {
     const source = element('b', taskNames.get(task) ?? task.slice(0, 8));
     if (!taskNames.has(task)) source.dataset.task = task;  // a new task writes before the next refresh names it
-    list.append(element('li', task && element('time', clock(time)), source,
-      element('span', (task ? text : line).replace(/\x1b\[[0-9;]*[A-Za-z]|\r$/g, '').slice(0, MAX_LOG_LINE_LENGTH))));
+    const item = element(isError ? 'li stderr' : 'li', time && element('time', clock(time)), source, element('span', text));
+    if (isError) item.title = 'standard error';
+    filterLogLine(item);
+    list.append(item);
   }
   while (list.childNodes.length > MAX_LOG_LINES) list.firstChild.remove();
   if (isAtEnd) list.scrollTop = list.scrollHeight;
 }
 
+// Nobody knows when output was lost, so the time of such a notice would mislead.
+function parseLogLine(line, isError) {
+  const [, time, details, rest] = /^(\S*) (\S*) ?(.*)$/s.exec(line) ?? [line, '', '', line];
+  const task = /com\.docker\.swarm\.task\.id=(\w+)/.exec(details)?.[1] ?? '';
+  const text = (task ? rest : line).replace(/\x1b\[[0-9;]*[A-Za-z]|\r$/g, '').slice(0, MAX_LOG_LINE_LENGTH);
+  const isNotice = /^edgeswarm: (the log is (incomplete|interrupted)|earlier output was lost):/.test(text);
+  return {time: task && !isNotice ? time : '', task, text, isError};
+}
+
 // Returns the complete lines at the start of `bytes`, and the rest. Docker's frames have a header of 8 bytes: the stream, three
 // zeros and the length. The output of a terminal has none, and its lines begin with the digits of the time.
 function splitLog(bytes) {
+  const [STDERR, SERVER_ERROR] = [2, 3];
   const lines = [];
   for (;;) {
-    const isFramed = bytes[0] <= 3;
+    const isFramed = bytes[0] <= SERVER_ERROR;
     if (isFramed && bytes.length < 8) break;
     const end = isFramed ? 8 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(4) :
       bytes.indexOf(10) + 1 || (bytes.length > MAX_LOG_LINE_LENGTH ? bytes.length : 0);
     if (!end || end > bytes.length) break;
-    lines.push(new TextDecoder().decode(bytes.subarray(isFramed ? 8 : 0, end)).replace(/\n$/, ''));
+    const line = new TextDecoder().decode(bytes.subarray(isFramed ? 8 : 0, end)).replace(/\n$/, '');
+    if (bytes[0] === SERVER_ERROR) throw new Error(line);
+    lines.push(parseLogLine(line, bytes[0] === STDERR));
     bytes = bytes.subarray(end);
   }
   return [lines, bytes];
 }
 
-async function readLogs(serviceId, signal) {
-  setText('log-state', 'waiting for output');
-  const response = await fetch(`logs?service=${encodeURIComponent(serviceId)}`, {signal});
+async function readLog(url, signal, onLines, onOpen = () => {}) {
+  const response = await fetch(url, {signal});
   if (!response.ok) throw await errorOf(response);
-  setText('log-state', 'live');
-  byId('logs').replaceChildren();  // each stream begins with the last lines
+  onOpen();
   const reader = response.body.getReader();
   let rest = new Uint8Array();
   for (let chunk; (chunk = (await reader.read()).value);) {
@@ -401,21 +504,32 @@ async function readLogs(serviceId, signal) {
     bytes.set(chunk, rest.length);
     let lines;
     [lines, rest] = splitLog(bytes);
-    addLogLines(lines);
+    onLines(lines);
   }
+}
+
+async function showLiveLog(serviceId, signal) {
+  let isFirst = true;
+  await readLog(`logs?service=${encodeURIComponent(serviceId)}`, signal, lines => {
+    if (isFirst) byId('logs').replaceChildren();  // each stream begins with the last lines
+    isFirst = false;
+    setText('log-state', 'live');
+    addLogLines(lines);
+  }, () => setText('log-state', 'waiting for output'));
   throw new Error('interrupted');
 }
 
+// A page that nobody sees leaves its stream to the others.
 async function followLogs(serviceId) {
   logAbort.abort();
   const {signal} = logAbort = new AbortController();
   byId('log-service').value = serviceId;
-  byId('logs').replaceChildren(serviceId ? '' : element('li muted', 'Choose a service to follow its output.'));
+  byId('logs').replaceChildren(...(serviceId ? [] : [element('li muted', 'Choose a service to follow its output.')]));
   setText('log-state', '');
   taskNames.clear();
   rememberTaskNames();
-  while (serviceId && !signal.aborted) {
-    await readLogs(serviceId, signal).catch(error => signal.aborted || setText('log-state', error.message));
+  while (serviceId && !signal.aborted && !document.hidden) {
+    await showLiveLog(serviceId, signal).catch(error => signal.aborted || setText('log-state', error.message));
     await sleep(POLL_INTERVAL_MS * 2);
   }
 }
@@ -434,14 +548,14 @@ async function refresh() {
   const response = await fetch(`status?after=${samples.at(-1)?.Time ?? 0}`, {signal: AbortSignal.timeout(POLL_TIMEOUT_MS)})
     .catch(() => { throw new Error('`edgeswarm dashboard` does not answer'); });
   if (!response.ok) throw await errorOf(response);
-  const {Status: status, Events: events, Past: past, History: history} = await response.json();
+  const {Status: status, Details: details, Events: events, Past: past, History: history} = await response.json();
   samples.push(...history);
   samples = samples.filter(sample => sample.Time > samples.at(-1).Time - HISTORY_MS);
   knownNodes = status.Nodes;
   showProblems(status);
-  setChildren(byId('nodes'), status.Nodes.map(node => nodeCard(status, node)));
-  showStacks(status);
-  showServices(status);
+  setChildren(byId('nodes'), status.Nodes.map(node => keyed(node.ID, nodeCard(status, node))));
+  showStacks(status, details);
+  showServices(status, details);
   showVolumes(status);
   showPast(past);
   showEvents(events);
@@ -456,12 +570,15 @@ async function main() {
     followLogs(event.target.value);
     byId('logs').focus();
   });
+  byId('log-filter').addEventListener('input', () => byId('logs').querySelectorAll('li:not(.muted)').forEach(filterLogLine));
+  document.addEventListener('visibilitychange', () => followLogs(byId('log-service').value));
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', showPlots);
   followLogs('');
   for (let shownAt; ; await sleep(POLL_INTERVAL_MS)) {
     const error = await refresh().catch(reason => reason);
     if (!error) shownAt = Date.now();
     else showVerdict('No contact', 'error');
+    if (error) for (const id of ['summary', 'source']) setText(id, '');
     setText('contact', !error ? '' : `Lost contact: ${error.message}.` + (shownAt ? ` This page shows the state at ${clock(shownAt)}.` : ''));
     byId('contact').hidden = !error;
     document.body.classList.toggle('lost', Boolean(error));
