@@ -14,7 +14,7 @@ SAME_FORMS = {"CRLF": lambda text: text.replace("\n", "\r\n").encode(),
               "no last line end": lambda text: text.rstrip("\n").encode()}
 REFUSED_FORMS = {"utf-16": 1, "utf-16-le": 1, "cp1252": 2}  # with the line of the error
 VARIABLES = "# shop\nPASSWORD=Grün42\nUSER=shop\n"
-SERVICE = "services: {app: {image: busybox, %s}}\n"
+SERVICE = "services: {app: {image: busybox, init: true, command: sleep 1d, %s}}\n"
 KINDS = {".env": SERVICE % 'environment: {PASSWORD: "${PASSWORD:-changeme}"}', "a.env": SERVICE % "env_file: a.env",
          "raw.env": SERVICE % "env_file: [{path: raw.env, format: raw}]", "a.labels": SERVICE % "label_file: a.labels"}
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me"
