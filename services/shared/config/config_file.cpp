@@ -172,15 +172,17 @@ std::vector<ConfigError> apply_config(std::string_view text, Settings& to) {
     if (refusal) skipped_lines.emplace_back(problems.size(), line);
     const ConfigError& problem = damage ? *damage : *refusal;
     const std::string place = "line " + std::to_string(line.number) + ": ";
-    // Without a known key, only the words of a line tell what it was meant for.
-    const bool is_unknown = refusal && (refusal->summary == refusal->message);
-    const bool is_wifi = is_line_about(line, "wifi-ssid") || is_line_about(line, "wifi-password");
-    problems.push_back(
-        {.message = place + problem.message,
-         .summary = place + problem.summary,
-         .concerns_wifi = is_wifi || (is_unknown && line.text.find("wifi") != line.text.npos),
-         .concerns_ssh_keys = is_line_about(line, "ssh-key") ||
-                              (is_unknown && line.text.find("ssh") != line.text.npos)});
+    // Without a known key, only the words of a line tell what it was meant for. Zero bytes hide them.
+    const bool is_unknown = refusal && refusal->summary == refusal->message;
+    const auto has = [&](std::string_view word) {
+      return line.text.find('\0') != line.text.npos ||
+             (is_unknown && lowered(line.text).find(word) != std::string::npos);
+    };
+    problems.push_back({.message = place + problem.message,
+                        .summary = place + problem.summary,
+                        .concerns_wifi = is_line_about(line, "wifi-ssid") ||
+                                         is_line_about(line, "wifi-password") || has("wifi"),
+                        .concerns_ssh_keys = is_line_about(line, "ssh-key") || has("ssh")});
   }
   for (const auto& [index, line] : skipped_lines)
     problems[index].stops = fail_safely(line, lines, to);

@@ -160,6 +160,7 @@ def test_card(lab, manager, project):
     assert provision(CARD.replace("für", "f#r").encode().replace(b"f#r", b"f\xfcr")) == ("", clean)
     for content, message in ((CARD.replace('= "', "= “").replace('"\n', "”\n"), "line 3: the value has curly quotes"),
                              (CARD.encode("cp1252"), "line 2: the text is not in UTF-8"), (CARD.encode("utf-16"), "UTF-16"),
+                             (CARD.encode("utf-16-le"), "UTF-16"),
                              (CARD.replace(KEY, KEY[:60]), "line 4: ssh-key: the key lacks its end")):
         said, files = provision(content)
         assert message in said and "my passphrase" not in said and files == clean

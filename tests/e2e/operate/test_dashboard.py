@@ -317,7 +317,7 @@ def test_stack_on_a_phone(lab, page):
     path = lab.write("stack.yaml", "services: {time-series-database: {image: busybox, command: sleep 1d, init: true}}")
     lab["m1"].es("stack", "deploy", "-c", path, "green-house")
     page.emulate(360, 740, is_phone=True)
-    wait_for("the release", lambda: "1, succeeded" in page.evaluate("document.body.innerText"), 60)
+    wait_for("the release", lambda: "1, on trial" in page.evaluate("document.body.innerText"), 60)
     keep_picture(page, "stack")
     assert page.evaluate("""[...document.querySelectorAll('th')].flatMap(one => [...one.childNodes])
         .filter(node => /^green-house\\S*$/.test(node.data)).map(node => {

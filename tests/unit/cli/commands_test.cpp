@@ -627,7 +627,9 @@ std::string advice_on(const std::string& line) {
 }
 
 TEST_CASE("a Docker-only command gets a hint or a reason") {
-  CHECK(advice_on("run -it busybox") == "use `edgeswarm service create`");
+  CHECK(
+      advice_on("run -it busybox") ==
+      "use `edgeswarm stack run SERVICE COMMAND`, or for a new service `edgeswarm service create`");
   CHECK(advice_on("compose pull") == "use `edgeswarm stack deploy`");
   CHECK(advice_on("image push busybox") == advice_on("push busybox"));
   CHECK(advice_on("container diff") ==

@@ -39,7 +39,8 @@ TEST_CASE("only the explicit line gives a file Swarm's defaults; keys of Swarm g
         {"deploy: {restart_policy: {delay: 1s}, resources: {limits: {memory: 8M}}}", false},
         {"deploy: {labels: [edgeswarm.volume.mirror=10s]}", false},
         {"deploy: {mode: replicated-job, labels: {edgeswarm.schedule: '@daily'}}", false},
-        {"deploy: {mode: global, placement: {constraints: [node.role==manager]}}", true},
+        {"deploy: {mode: global, placement: {constraints: [node.role==manager]}}", false},
+        {"deploy: {mode: replicated-job}", true},
         {"deploy: {labels: [traefik.enable=true]}", true},
         {"deploy: {endpoint_mode: dnsrr}", true}}) {
     CAPTURE(std::string(keys));

@@ -62,7 +62,7 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
            {"wifi-password hush=hush", "line 1: must be KEY = VALUE"},
            {"wifi-password = hush",
             "line 1: wifi-password: must have 8 to 63 characters, or 64 hexadecimal digits"},
-           {"wifi-password = hushhush\rx", "line 1: wifi-password: contains a control character"},
+           {"wifi-password = hushhush\rx\n", "line 1: wifi-password: contains a control character"},
            {"wifi-ssid = Home # upstairs",
             "line 1: wifi-ssid: "
             "put a comment on its own line, or a value with '#' in double quotes"},

@@ -273,8 +273,10 @@ Status create_site(const Console& console, SiteRequest& request) {
   const std::string public_file = own_directory + "/" + request.name + ".pub";
   ES_CHECK(check_site_is_new(request, public_file));
   if (!request.settings_file.empty()) {
-    ES_TRY(plan.shared_settings,
-           os::read_text_file(request.settings_file, kMaxSharedSettingsBytes));
+    // The encoding is checked with the settings, as on a board, so it does not matter in a comment.
+    ES_TRY(const std::string bytes, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
+    for (const std::string_view line : os::text_lines(bytes))
+      plan.shared_settings.append(line) += '\n';
   }
   ES_CHECK(read_ssh_keys(request));
   // A key that exists is never replaced, because boards may trust it.
