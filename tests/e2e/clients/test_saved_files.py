@@ -71,7 +71,8 @@ def test_compose_file(lab, project):
     assert "compose.yaml:4: " in config(lab, project({"compose.yaml": text.encode("cp1252")})).stderr
 
 
-@pytest.mark.parametrize("line", ("PASSWORD secret", '"PASSWORD=secret"', "\u00a0PASSWORD=secret", "PASSWORD='sec'ret!'", "PASSWORD#secret"))
+@pytest.mark.parametrize("line", ("PASSWORD secret", '"PASSWORD=secret"', "\u00a0PASSWORD=secret", "PASSWORD='sec'ret!'",
+                                  "PASSWORD#secret"))
 def test_unreadable_line_of_dotenv(lab, project, line):
     result = config(lab, project({"compose.yaml": KINDS[".env"], ".env": f"A=1\n{line}\n"}))
     assert result.returncode == 1 and ".env:2: " in result.stderr and "secret" not in result.stderr

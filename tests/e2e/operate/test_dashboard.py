@@ -253,7 +253,7 @@ def test_failed_release(lab, page):
     assert deploy("seq 300; echo no such table >&2; exit 3") == 1
     page.wait_text("#stacks", "3, failed")
     page.wait_text(".failure .stderr", "no such table")
-    assert "Release 2 runs now" in page.text(".failure") and "shop_app" in page.text(".failure p").lower()
+    assert "Release 2 runs now" in page.text(".failure") and "shop_app" in page.text(".failure p")
     page.wait_text("#verdict", "1 failed release")
     keep_picture(page, "failed-release")
     lab["m1"].es("stack", "rm", "shop")
@@ -345,7 +345,7 @@ def test_lost_quorum(lab, page):
     for name in ("m2", "m3"):
         lab[name].power_off()
     page.wait_text("#problems", "quorum")
-    assert "problem" in page.text("#verdict") and "4 of 4" not in page.text("#summary")
+    assert "problem" in page.text("#verdict") and re.match("[12] of 4 nodes ready", page.text("#summary"))
     keep_picture(page, "no-quorum")
     for name in ("m2", "m3"):
         lab[name].power_on()

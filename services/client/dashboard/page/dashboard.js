@@ -145,7 +145,8 @@ function showProblems(status) {
   const problems = groupedProblems(status.Problems.filter(problem => !problem.CausedBy));
   const count = problems.length;
   const isCluster = status.Scope === 'cluster';
-  const ready = status.Nodes.filter(node => node.State === 'ready').length;
+  // Without a quorum, nobody marks a silent node as down.
+  const ready = status.Nodes.filter(node => node.State === 'ready' && node.Readings).length;
   const running = status.Nodes.reduce((sum, node) => sum + node.Running, 0);
   const failed = (status.Stacks ?? []).filter(hasFailed).length;
   const verdict = count ? plural(count, 'problem') : failed ? plural(failed, 'failed release') : 'No problems';
@@ -275,8 +276,8 @@ function aftermathText(stack, good) {
 function failureRow(stack, good) {
   const lines = stack.FailedTask ? lastOutputOf(stack.FailedTask) : [];
   const output = element('ol log', ...lines.map(line => element(line.isError ? 'li stderr' : 'li', element('span', line.text))));
-  const cell = element('td failure', element('p', capitalized(stack.Cause ?? 'the release has failed')),
-    element('p', element('b', aftermathText(stack, good))), lines.length > 0 && output);
+  const cell = element('td failure', element('p', stack.Cause),
+    element('p', element('b', aftermathText(stack, good))), lines.length > 0 && element('div output', output));
   cell.colSpan = 5;
   return keyed(`${stack.Name}/failure`, element('tr', cell));
 }
