@@ -49,14 +49,14 @@ def test_leader_loses_power(lab):
         assert lab.disk.numbers() == [1]
         _, errors = waiting.communicate(timeout=COMMAND_TIMEOUT_S * TIMEOUT_SCALE)
     assert waiting.returncode == 0, errors
-    assert (lab.disk.numbers(), len(lab.disk.files())) == ([2], 1)
+    assert (lab.disk.numbers(), len(lab.disk.files())) == ([1, 2], 2)  # A run by hand leaves the scheduled file.
     leader.power_on()
     lab.wait_ready(lab.boards, 3)
 
 
 def test_board_of_the_disk_loses_power(lab):
     leader, board = lab.leader(), lab["w1"]
-    (last,) = lab.disk.numbers()
+    scheduled, last = lab.disk.numbers()
     pid = stop_in_the_middle(leader, lab.disk)
     board.machine.run(sys.executable, "-c", STOP_FILE_SYSTEM, lab.disk.mount_point)
     board.power_off()
@@ -64,10 +64,12 @@ def test_board_of_the_disk_loses_power(lab):
     assert "connection was lost" in outcome(leader)["Error"]
     board.power_on()
     lab.disk.mount()
-    inspect(lab, *lab.disk.files("*.backup"))
+    assert lab.disk.numbers() == [scheduled, last]
+    for file in lab.disk.files("*.backup"):
+        inspect(lab, file)
     lab.wait_ready(lab.boards, 3)
     leader.es("backup", "run", timeout=COMMAND_TIMEOUT_S)
-    assert (lab.disk.numbers(), len(lab.disk.files())) == ([last + 1], 1)
+    assert (lab.disk.numbers(), len(lab.disk.files())) == ([scheduled, last + 1], 2)
 
 
 def test_process_is_killed(lab):

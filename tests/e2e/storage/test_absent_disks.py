@@ -41,6 +41,13 @@ def deploy(lab, stack, services, *flags, **more):
     lab["m1"].es("stack", "deploy", *flags, "-c", path, stack)
 
 
+def wait_pending(board, service):
+    """Returns the reason of a task whose bound volume is missing."""
+    return wait_for(f"{service} to be pending", lambda: [
+        reason for task in board.tasks(service) if task["Status"]["State"] == "pending" and task["DesiredState"] != "shutdown"
+        and "until its disk is back" in (reason := task["Status"].get("Err", ""))])[0]
+
+
 def wait_waiting(board, service):
     """Returns the task. Its state shows that it has not used up a restart attempt."""
     return wait_for(f"{service} to wait", lambda: [
@@ -116,7 +123,7 @@ def test_disk_of_the_volumes(lab):
     board.es("exec", "kept_app", "sh", "-c", "echo kept >/data/marker")
     board.machine.run("umount", volumes)
     board.es("service", "update", "--detach", "--force", "kept_app")
-    wait_waiting(board, "kept_app")
+    wait_pending(board, "kept_app")
     assert [task["Status"]["State"] for task in board.tasks("kept_app")].count("failed") <= 1  # a start may be first to notice the loss
     assert "kept_app" in {name for _, name in problems(board)}
     list_disk(board, volumes)
@@ -130,7 +137,7 @@ def test_lost_anonymous_volume(lab):
     board = lab["m1"]
     board.machine.run("umount", "/etc/fstab", f"{board.data_dir}/volumes")
     board.es("service", "update", "--detach", "--force", "kept_app")
-    board.es(*wait_waiting(board, "kept_app")["Status"]["Message"].split("`")[1].split()[1:])
+    board.es(*wait_pending(board, "kept_app").split("`")[1].split()[1:])
     board.wait_running("kept_app", 1)
     assert board.es("exec", "kept_app", "ls", "/data") == ""
 
