@@ -11,6 +11,7 @@
 #include "platform/linux/mirrors/tree_walk.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_table.h"
