@@ -54,7 +54,8 @@ ROWS = (
         "A `container_name` resolves to the virtual address of its service, so a check that a client's reverse name leads back fails.",
         "A proxy resolves the name once, and the address of a task changes at each restart."),
     Row(r"deploy after a rename or a conflict: works \| is refused",
-        "A deploy is refused if a mount would lose its data to a renamed directory, or if an edit meets a file that a container has changed.",
+        "A deploy is refused if a mount would lose its data to a renamed directory, "
+        "or if an edit meets a file that a container has changed.",
         "The board has its own copy of the project. [The refusal](../run/compose.md) names the choices."),
     Row(r"multicast between tasks: arrives \| is lost",
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "

@@ -41,7 +41,7 @@ Result<std::string> read_text_input(const std::string& path, size_t max_bytes);
 
 // Adds each KEY=VALUE to a list of such texts, or replaces the one with its key, without searching
 // the list again for each.
-void set_variables(Json& list, const std::vector<std::string>& variables);
+void set_variables(json::Json& list, const std::vector<std::string>& variables);
 
 // Converts a value of --since or --until to a query parameter. A duration such as "42m" becomes the
 // Unix time that long before `now`; a timestamp or "" is returned unchanged.

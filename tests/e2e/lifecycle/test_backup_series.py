@@ -97,7 +97,8 @@ class Site:
             self.required_rows[file.name] = rows
             print(f"      {file.name}: {file.stat().st_size:,} bytes", flush=True)
         newest = list(filter(is_complete, sorted(self.archive.iterdir())))[-KEEP:]
-        assert set(map(number_of, newest)) <= set(self.disk.numbers()) <= {1, *map(number_of, newest), *map(base_of, files)}  # 1 is scheduled
+        # The first file is the only scheduled one, so it stays.
+        assert set(map(number_of, newest)) <= set(self.disk.numbers()) <= {1, *map(number_of, newest), *map(base_of, files)}
 
 
 @contextlib.contextmanager

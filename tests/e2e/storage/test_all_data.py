@@ -55,7 +55,8 @@ def test_the_volume_of_an_image_moves_in_a_drain(lab):
     shell(lab, "db", "echo -n orders >/db/row")
     assert board.placement("shop_db") == {"w1": 1}
     lab.volume = lab["w1"].es("volume", "ls", "-q")
-    wait_for("the tie", lambda: any(line.startswith(lab.volume) and "w1" in line for line in board.es("volume", "ls").splitlines()), 60, 0.5)
+    wait_for("the tie", lambda: any(line.startswith(lab.volume) and "w1" in line for line in board.es("volume", "ls").splitlines()),
+             60, 0.5)
     board.es("node", "update", "--availability", "drain", "w1")
     wait_for("the task on m1", lambda: board.placement("shop_db") == {"m1": 1}, 90, 0.5)
     assert shell(lab, "db", "cat /db/row") == "orders"
@@ -64,8 +65,8 @@ def test_the_volume_of_an_image_moves_in_a_drain(lab):
 def test_a_backup_has_each_kind_of_data(lab):
     board = lab["m1"]
     board.es("node", "update", "--availability", "active", "w1")
-    board.es("service", "create", "--name", "far", "--constraint", "node.hostname==w1", "--mount", f"type=bind,src={lab.host['far']},dst=/far",
-             *SLEEPER)
+    board.es("service", "create", "--name", "far", "--constraint", "node.hostname==w1",
+             "--mount", f"type=bind,src={lab.host['far']},dst=/far", *SLEEPER)
     file = back_up(board)
     assert row_in(lab, file, str(lab.host["far"])) == "far"
     assert row_in(lab, file, lab.volume) == "orders" and row_in(lab, file, "shop_ssd") == "ssd"
@@ -99,9 +100,11 @@ def test_a_directory_that_does_not_fit_costs_no_other_data(lab):
 def test_the_removal_of_the_board_with_the_disk_is_reported(lab):
     board = lab["m1"]
     directory = lab.write("w1-usb/readme", "").rpartition("/")[0]
-    board.es("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", directory, "--allow-system-disk", "--no-images", YEARLY, timeout=120)
+    board.es("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", directory, "--allow-system-disk", "--no-images", YEARLY,
+             timeout=120)
     board.es("service", "rm", "far")
-    assert "no service mounts it" in " ".join(board.call("backup", "create", *key_flags(lab), f"{lab.directory}/later.backup").stderr.split())
+    later = board.call("backup", "create", *key_flags(lab), f"{lab.directory}/later.backup")
+    assert "no service mounts it" in " ".join(later.stderr.split())
     lab["w1"].power_off()
     removed = board.call("node", "rm", "--force", "w1")
     assert removed.returncode == 0 and "has the disk of the backups" in " ".join((removed.stdout + removed.stderr).split()), removed

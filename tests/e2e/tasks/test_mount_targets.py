@@ -30,5 +30,6 @@ def board(lab):
     ("inside", "type=tmpfs,dst=/host", "/etc/cron.d"),
     ("slash", "type=bind,src=FILE,dst=/www/index.html/,readonly", "/www/index.html")])
 def test_target(board, name, mount, mount_point):
-    board.es("service", "create", "--name", name, "--init", "--mount", mount.replace("FILE", board.lab.write("page", "")), "links:1", "sleep", "9999")
+    mount = mount.replace("FILE", board.lab.write("page", ""))
+    board.es("service", "create", "--name", name, "--init", "--mount", mount, "links:1", "sleep", "9999")
     assert mount_point in board.es("exec", name, "cat", "/proc/mounts").split()
