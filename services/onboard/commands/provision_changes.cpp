@@ -219,7 +219,7 @@ Status provision_changes(const std::string& settings_path) {
   config::Settings settings;
   ES_TRY(auto errors, config::apply_config_file(settings_path, settings));
   if (const auto copy = config::find_misnamed_copy(settings_path)) errors.push_back(*copy);
-  const Status reported = report_on_card(settings_path, errors);
+  Status reported = report_on_card(settings_path, errors);
   ES_CHECK(apply_changes(settings, errors));
   if (errors.empty()) return reported;
   return invalid(settings_path + ": " + errors.front().summary +

@@ -81,7 +81,7 @@ PROJECTS = {
                        files={"password": "1"}, edits={"password": "2"}, top={"secrets": {"password": {"file": "./password"}}}),
     "layer": Project({}, "wc -l </starts", "echo >>/starts", differs=(("crash",), "starts from the image again")),
     "conflict": Project({"volumes": ["./etc:/etc/app"]}, "cat /etc/app/rules", "grep -q 1 /etc/app/rules && echo own >/etc/app/rules",
-                        {"etc/rules": "1"}, {"etc/rules": "2"}, differs=(STEPS[1:], "the container's version stays")),
+                        {"etc/rules": "1"}, {"etc/rules": "2"}),
 }
 # The file /tmp/ready has the version, and /tmp/crash ends the program.
 PROGRAM = "{}; echo $VERSION >/tmp/ready; until [ -e /tmp/crash ]; do sleep 0.5; done; rm /tmp/ready /tmp/crash; exit 1"
@@ -134,7 +134,10 @@ class Edgeswarm(Side):
         return (result := self.board.call("exec", f"{self.name}_app", "sh", "-c", script)).stdout.strip() * (result.returncode == 0)
 
     def deploy(self, step):
-        self.board.es("stack", "deploy", self.name, cwd=self.directory, timeout=180)
+        choice = ("--on-conflict", "project") if (self.name, step) == ("conflict", "edit") else ()
+        if choice:
+            self.board.expect_refusal(" ".join(choice), "stack", "deploy", self.name, cwd=self.directory, timeout=180)
+        self.board.es("stack", "deploy", *choice, self.name, cwd=self.directory, timeout=180)
         if step == "second board":
             self.board.es("service", "update", "--force", f"{self.name}_app", timeout=180)
 
