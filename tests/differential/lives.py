@@ -1,11 +1,14 @@
 """Draws the life of a project whose programs write markers into each kind of mount. Compose's markers must be ours, too."""
 import json
 import random
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from lib.archives import archive_of_layers, busybox_layer
 from lib.waiting import Failed, wait_for
 
-from .sides import Compose
+from .comparison import Comparison
+from .sides import Compose, Edgeswarm
 
 MOUNTS = {"named": "NAME:/m/named", "anonymous": "/m/anonymous", "relative": "./DIRECTORY:/m/relative", "pwd": "${PWD}/pwd-NAME:/m/pwd",
           "host": "/srv/PROJECT-NAME:/m/host"}
@@ -13,8 +16,12 @@ EVENTS = ("edit", "scale", "stop and prune", "prune", "crash", "reboot", "power 
 # The image's VOLUME is /m/image. Each replica has anonymous volumes of its own, so only those of the first are compared.
 PRIVATE = ("/m/anonymous/", "/m/image/")
 
+Side = Compose | Edgeswarm
+Services = dict[str, list[str]]  # the kinds of mounts of each
+Markers = dict[str, set[str]]  # the paths that each service shows
 
-def draw(seed):
+
+def draw(seed: int) -> tuple[Services, list[tuple[str, str]]]:
     """Returns the mounts of each service, and the events with the service that each concerns."""
     dice = random.Random(seed)
     services = {name: dice.sample(sorted(MOUNTS), dice.randint(0, 3)) for name in ("db", "web")[:dice.randint(1, 2)]}
@@ -24,14 +31,14 @@ def draw(seed):
 class Life:
     """One project on one side."""
 
-    def __init__(self, side, project, image, services):
+    def __init__(self, side: Side, project: str, image: str, services: Services) -> None:
         side.begin(project, image)
         self.side, self.services, self.is_compose = side, services, isinstance(side, Compose)
         self.edition, self.directories = 0, {name: f"data-{name}" for name in services}
         self.replicas = dict.fromkeys(services, 1)
 
-    def deploy(self):
-        def mount(name, kind):
+    def deploy(self) -> None:
+        def mount(name: str, kind: str) -> str:
             return (MOUNTS[kind].replace("DIRECTORY", self.directories[name]).replace("PROJECT", self.side.project).replace("NAME", name)
                     .replace("${PWD}", str(self.side.directory)))
         document = {"services": {name: {"image": self.side.image, "init": True, "command": "sleep 9999", "restart": "unless-stopped",
@@ -43,16 +50,17 @@ class Life:
         self.side.run("up")
         self.replicas = dict.fromkeys(self.services, 1)
 
-    def either(self, of_compose, ours):
-        result = self.side.call(*of_compose.split()) if self.is_compose else self.side.first.call(*ours.split(), timeout=120)
+    def either(self, of_compose: str, ours: str) -> None:
+        result = (self.side.call(*of_compose.split()) if isinstance(self.side, Compose)
+                  else self.side.first.call(*ours.split(), timeout=120))
         if result.returncode != 0:
             raise Failed(result.stderr.strip()[-300:])
 
-    def prune(self):
+    def prune(self) -> None:
         for board in self.side.boards:
             board.request("POST", "/v1.41/volumes/prune")
 
-    def rename(self, service):
+    def rename(self, service: str) -> None:
         old = self.directories[service]
         self.directories[service] += "x"
         if (self.side.directory / old).exists():
@@ -64,7 +72,7 @@ class Life:
             self.deploy()
             raise
 
-    def take(self, event, service):
+    def take(self, event: str, service: str) -> None:
         """Raises Failed if a command is refused."""
         full_name = f"{self.side.project}_{service}"
         if event == "edit":
@@ -92,7 +100,7 @@ class Life:
             self.side.run("stop")
             self.side.run("start")
 
-    def drain(self, service):
+    def drain(self, service: str) -> None:
         """Compose has no second machine, so its data simply stays. Further replicas may start elsewhere with empty anonymous volumes."""
         board = next(one.board for one in self.side.containers() if one.service == service)
         if max(self.replicas.values()) > 1:
@@ -105,9 +113,9 @@ class Life:
         finally:
             self.side.first.es("node", "update", "--availability", "active", board.name)
 
-    def markers(self, new):
+    def markers(self, new: int) -> Markers:
         """Returns the markers that each service shows, and then has one of its containers write a new one into each mount."""
-        def look():
+        def look() -> tuple[Markers, list[Any]] | None:
             containers, found = self.side.containers(), {}
             if self.side.is_busy() or len(containers) != sum(self.replicas.values()):
                 return None
@@ -119,6 +127,7 @@ class Life:
                 lists = [set(result.stdout.split()) for result in shown]
                 found[service] = set.intersection(*lists) | {path for path in set.union(*lists) if path.startswith(PRIVATE)}
             return found, containers
+        found: Markers
         found, containers = wait_for("the programs", look, 60, 0.3)
         for service, count in self.replicas.items():
             one = next(one for one in containers if one.service == service)
@@ -127,16 +136,16 @@ class Life:
         return found
 
 
-def live(comparison, number, seed):
-    """Returns the markers that we have lost, the number of steps, and the number of those that we have refused."""
+def live(comparison: Comparison, number: int, seed: int) -> tuple[list[str], int, list[str]]:
+    """Returns the markers that we have lost, the number of steps, and our refusals."""
     services, events = draw(seed)
     project = f"life{number}"
     archive = archive_of_layers([busybox_layer(comparison.lab)], settings={"Env": ["PATH=/bin"], "Volumes": {"/m/image": {}}})
     image = comparison.registry.push(comparison.lab.write("image.tar", archive), "store:1")
-    lives = dict(comparison.on_both(lambda side: (side, Life(side, project, image, services))))
-    refusals = []
+    lives: dict[Side, Life] = dict(comparison.on_both(lambda side: (side, Life(side, project, image, services))))
+    refusals: list[str] = []
 
-    def step(side, index, event, service):
+    def step(side: Side, index: int, event: str, service: str) -> Markers:
         try:
             lives[side].deploy() if event == "deploy" else lives[side].take(event, service)
         except Failed as failure:
@@ -145,7 +154,7 @@ def live(comparison, number, seed):
             refusals.append(f"{event}: {failure}")
         return lives[side].markers(index)
     try:
-        for index, (event, service) in enumerate([("deploy", None), *events]):
+        for index, (event, service) in enumerate([("deploy", ""), *events]):
             theirs, ours = comparison.on_both(lambda side, these=(index, event, service): step(side, *these))
             if lost := sorted(f"{name}:{path}" for name in services for path in theirs[name] - ours[name]):
                 return [f"after {event} of {service}: {path}" for path in lost], index, refusals
@@ -154,7 +163,7 @@ def live(comparison, number, seed):
     return [], len(events), refusals
 
 
-def explore_lives(comparison, seeds, is_late):
+def explore_lives(comparison: Comparison, seeds: Iterable[int], is_late: Callable[[], bool]) -> bool:
     """Returns True if no marker was lost."""
     played = steps = refused = failed = 0
     for seed in seeds:
