@@ -19,7 +19,7 @@ def test_image_that_it_only_runs(lab):
     output = last.call("backup", "create", *key_flags(lab), path, timeout=180).stderr
     assert "had no leader" in output and "lacks images" not in output, output
     destroy(last)
-    restore(lab.board("n1"), path, wait_s=0)
+    restore(lab.board("n1"), path, wait_s=0, expected_status=1)
     wait_for("the task on the new board", lab["n1"].shims, 60)
 
 
