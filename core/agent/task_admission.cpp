@@ -78,6 +78,12 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     const bool was_followed = std::exchange(local.task.is_followed, task.is_followed);
     const bool was_held = std::exchange(local.task.is_held, task.is_held);
     const bool was_only_replica = std::exchange(local.task.is_only_replica, task.is_only_replica);
+    const bool is_pinned =
+        task.spec->container.image.starts_with(local.task.spec->container.image + "@");
+    if (is_pinned) {
+      local.task.spec.own().container.image = task.spec->container.image;
+      controller_.specs().share(local.task);
+    }
     if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
@@ -89,7 +95,7 @@ void TaskAdmission::accept(WallTime wall, const Task& task) {
     if (task.status.state == TaskState::kAssigned && !local.is_restored) local.mark_unreported();
     if (task.may_resume()) local.mark_unreported();
     // If there are no managers after a boot, the saved desired state decides.
-    if (local.task.desired_state != before || was_followed != task.is_followed ||
+    if (local.task.desired_state != before || is_pinned || was_followed != task.is_followed ||
         was_held != task.is_held || was_only_replica != task.is_only_replica)
       controller_.save(local);
     return;

@@ -266,8 +266,10 @@ void Dispatcher::track(const state::Altered<Task>& task) {
   }
   if (object.node_id.empty()) return;
   // Sent again even if it has changed back meanwhile, because the agent reports on a disconnected
-  // task when it gets it.
-  if (task.before && task.after && task.before->may_resume() != task.after->may_resume()) {
+  // task when it gets it. A task that has been pinned must keep its build after a reboot.
+  if (task.before && task.after &&
+      (task.before->may_resume() != task.after->may_resume() ||
+       task.before->spec->container.image != task.after->spec->container.image)) {
     const auto session = sessions_.find(object.node_id);
     if (session != sessions_.end() && session->second.sent.contains(object.id))
       session->second.sent[object.id] = TaskState::kNew;

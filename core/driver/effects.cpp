@@ -179,9 +179,15 @@ void Driver::prepare(agent::MountImage wanted, agent::Prepared prepared) {
   };
   if (ports_.distribution == nullptr) return mount({});
   // No registry has the files of a stack, so they are fetched by their ID.
-  ports_.distribution->ensure_image(
-      wanted.task,
-      {is_root ? reference : ImagePin::parse(reference).digest, wanted.login, platform}, mount);
+  ports::PullRequest request{is_root ? reference : ImagePin::parse(reference).digest, wanted.login,
+                             platform};
+  const auto& tasks = node_->agent().tasks();
+  if (const auto local = tasks.find(wanted.task); local != tasks.end()) {
+    const Task& task = local->second.task;
+    request.deploy_key =
+        image_key(task.service_id.to_string() + std::to_string(task.spec_version.index));
+  }
+  ports_.distribution->ensure_image(wanted.task, std::move(request), mount);
 }
 
 void Driver::execute(agent::CopyImage& effect) {

@@ -25,6 +25,8 @@ constexpr uint32_t kFeatureLevel = 13;
 constexpr uint32_t kLineageLevel = 13;
 // From this level on, the tables say which anonymous volumes are data, and what backups leave out.
 constexpr uint32_t kAllDataLevel = 13;
+// From this level on, a service has the versions of its slots, and may await a pin.
+constexpr uint32_t kSlotVersionLevel = 13;
 // The level of the first released commit, 0b7c5728. Fields and labels that this level knows are not
 // marked with any level.
 constexpr uint32_t kMinFeatureLevel = 11;

@@ -197,6 +197,53 @@ constexpr auto enum_names(DataRule) {
                     EnumName{kSpread, "spread"}};
 }
 
+// A slot of a replicated service has a number, and one of a global service has a node.
+struct SlotName {
+  uint64_t number = 0;
+  NodeId node;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Number", &SlotName::number), field(2, "NodeID", &SlotName::node));
+  bool operator==(const SlotName&) const = default;
+};
+
+// An earlier specification, and the slots that have run it and have started no later one
+// (docs/internals/design/releases.md#slots).
+struct SlotVersion {
+  Version spec_version;
+  Shared<TaskSpec> spec;
+  std::vector<PublishedPort> host_ports;
+  std::vector<SlotName> slots;
+
+  static constexpr auto kFields = field_list(
+      field(1, "SpecVersion", &SlotVersion::spec_version), field(2, "Spec", &SlotVersion::spec),
+      field(3, "HostPorts", &SlotVersion::host_ports), field(4, "Slots", &SlotVersion::slots));
+  bool operator==(const SlotVersion&) const = default;
+};
+
+// What a deploy asks for an image to which it has given no digest
+// (docs/internals/design/images.md#pins).
+enum class PinRule : uint8_t {
+  kUnset = 0,
+  kNoPin = 1,
+  kFirstTask = 2,  // The lookup has failed, so all replicas get the build of the first one.
+  kIfAlike = 3,    // The service runs already, so it is pinned only if no replica must restart.
+};
+constexpr auto enum_names(PinRule) {
+  using enum PinRule;
+  return std::array{EnumName{kUnset, "unset"}, EnumName{kNoPin, "never"},
+                    EnumName{kFirstTask, "first-task"}, EnumName{kIfAlike, "if-alike"}};
+}
+
+struct AwaitedPin {
+  std::string image;  // The rule is void while the service has another image.
+  PinRule rule = PinRule::kUnset;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Image", &AwaitedPin::image), field(2, "Rule", &AwaitedPin::rule));
+  bool operator==(const AwaitedPin&) const = default;
+};
+
 struct Service {
   ServiceId id;
   Meta meta;
@@ -226,6 +273,11 @@ struct Service {
   std::optional<Version> failed_move_version = {};
   // It is no part of the specification, so that an unchanged file restarts nothing.
   DataRule data_rule = DataRule::kUnset;
+  // It is empty unless a release changes the service, or has failed and left some slots untouched.
+  std::vector<SlotVersion> slot_versions = {};
+  // The last `spec_version` of which a container has started while a release could take it back.
+  std::optional<Version> started_version = {};
+  std::optional<AwaitedPin> awaited_pin = {};
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &Service::id), field(2, "Meta", &Service::meta),
@@ -242,7 +294,10 @@ struct Service {
       field(20, "Skipped", &Service::is_skipped),
       field(21, "SpecFailed", &Service::has_spec_failed),
       field(22, "FailedMoveVersion", &Service::failed_move_version, since(12)),
-      field(23, "DataRule", &Service::data_rule, since(13)));
+      field(23, "DataRule", &Service::data_rule, since(13)),
+      field(24, "SlotVersions", &Service::slot_versions, since(13)),
+      field(25, "StartedVersion", &Service::started_version, since(13)),
+      field(26, "AwaitedPin", &Service::awaited_pin, since(13)));
   bool operator==(const Service&) const = default;
 };
 
@@ -269,6 +324,20 @@ inline bool is_update_paused(const Service& service) {
 // Returns true if a release judges the service's update, and decides what follows from a failure.
 inline bool is_rolling_out(const Service& service) {
   return service.rollout && !is_settled(service.rollout->stage);
+}
+
+// Returns null if the slot has no other version than that of its service.
+inline const SlotVersion* version_of_slot(const Service& service, const SlotName& slot) {
+  for (const SlotVersion& version : service.slot_versions) {
+    for (const SlotName& one : version.slots) {
+      if (one == slot) return &version;
+    }
+  }
+  return nullptr;
+}
+
+inline bool awaits_pin(const Service& service) {
+  return service.awaited_pin && service.awaited_pin->image == service.spec.task->container.image;
 }
 
 // Returns true if the service is to run no tasks for now.

@@ -92,7 +92,8 @@ struct ServicePlan {
   bool is_step = false;    // The service must run to completion.
   // The service crashed before the release, so it cannot fail the trial.
   bool was_crashing = false;
-  bool is_spread = false;  // The client sets this; see DataRule.
+  bool is_spread = false;              // The client sets this; see DataRule.
+  PinRule pin_rule = PinRule::kUnset;  // The client sets this, too.
 
   // Returns true if the service gets a version that has yet to show that it works.
   bool has_new_version() const {
@@ -109,7 +110,8 @@ struct ServicePlan {
       field(9, "RollbackOrder", &ServicePlan::rollback_order),
       field(10, "Change", &ServicePlan::change),
       field(11, "WasCrashing", &ServicePlan::was_crashing),
-      field(12, "Spread", &ServicePlan::is_spread, since(13)));
+      field(12, "Spread", &ServicePlan::is_spread, since(13)),
+      field(13, "PinRule", &ServicePlan::pin_rule, since(13)));
   bool operator==(const ServicePlan&) const = default;
 };
 

@@ -246,6 +246,8 @@ struct Task {
   bool is_held = false;
   // Only in assignments: its service has one replica, so no other task may write to its shared storage.
   bool is_only_replica = false;
+  // The task runs its slot's earlier version, because no node takes one with this `spec_version`.
+  std::optional<Version> stands_in_for = {};
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -268,7 +270,8 @@ struct Task {
       field(29, "ChecksData", &Task::checks_data, since(12)),
       field(30, "Followed", &Task::is_followed, since(12)),
       field(31, "Held", &Task::is_held, since(13)),
-      field(32, "OnlyReplica", &Task::is_only_replica, since(13)));
+      field(32, "OnlyReplica", &Task::is_only_replica, since(13)),
+      field(35, "StandsInFor", &Task::stands_in_for, since(13)));
   bool operator==(const Task&) const = default;
 };
 

@@ -4,6 +4,7 @@
 
 #include "core/model/restart_policy.h"
 #include "core/placement/filter.h"
+#include "core/placement/source_check.h"
 #include "core/state/affinity.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
@@ -32,17 +33,36 @@ std::vector<Ref<VolumeCopy>> data_of(const Draft& draft, const Task& task, const
   return copies;
 }
 
+// Returns true if a node with these paths would refuse the task. `created`: those that it may create.
+bool lacks_source(const HostPaths& paths, const TaskSpec& spec,
+                  const std::vector<std::string>& created) {
+  return std::ranges::any_of(bind_sources(spec), [&](const BindSource& source) {
+    const HostPath* const found = find_path(paths, source.path);
+    return found != nullptr && found->kind == HostPathKind::kMissing &&
+           std::ranges::count(created, source.path) == 0;
+  });
+}
+
 // Counts the successor on the first other node that can run it. Returns false if none can.
-bool place_elsewhere(const Draft& draft, placement::Candidates& candidates, const Task& task) {
+bool place_elsewhere(const Draft& draft, const state::Liveness& liveness,
+                     placement::Candidates& candidates, const Task& task) {
   Task next = state::new_task_of(*draft.service(task.service_id), task.id, {});
   next.slot = task.slot;
   next.desired_state = TaskState::kRunning;
   const placement::Request request = placement::request_for(draft, next);
-  for (const placement::Candidate& other : candidates.all()) {
-    if (other.node->id == task.node_id ||
-        placement::first_failure(request, other, {placement::Filter::kVolumes}))
-      continue;
-    next.node_id = other.node->id;
+  const placement::SourceCheck sources(draft, liveness, candidates, next);
+  std::vector<size_t> passing;
+  for (size_t i = 0; i < candidates.all().size(); ++i) {
+    const placement::Candidate& other = candidates.all()[i];
+    if (other.node->id != task.node_id &&
+        !placement::first_failure(request, other, {placement::Filter::kVolumes}))
+      passing.push_back(i);
+  }
+  sources.forbid_empty_copies(passing);
+  for (const size_t index : passing) {
+    const NodeId other = candidates.all()[index].node->id;
+    if (lacks_source(liveness.paths_of(other), *next.spec, sources.created_on(other))) continue;
+    next.node_id = other;
     next.status.state = TaskState::kAssigned;
     candidates.add(next);
     return true;
@@ -51,8 +71,9 @@ bool place_elsewhere(const Draft& draft, placement::Candidates& candidates, cons
 }
 
 // Returns an empty text if the slot would get a task on another node.
-std::string why_stopped(const Draft& draft, placement::Candidates& candidates, const Task& task,
-                        const Node& node, bool loses_quorum) {
+std::string why_stopped(const Draft& draft, const state::Liveness& liveness,
+                        placement::Candidates& candidates, const Task& task, const Node& node,
+                        bool loses_quorum) {
   const std::vector<Ref<VolumeCopy>> copies = data_of(draft, task, node);
   for (const Ref<VolumeCopy>& copy : copies) {
     if (copy->failover.state != FailoverState::kArmed) return "it needs " + copy->title();
@@ -62,8 +83,9 @@ std::string why_stopped(const Draft& draft, placement::Candidates& candidates, c
   if (task.spec->restart.condition == RestartCondition::kNone && !restarts_if_interrupted(task))
     return "its restart condition is none";
   // An armed failover keeps the room of its tasks.
-  return !copies.empty() || place_elsewhere(draft, candidates, task) ? ""
-                                                                     : "no other board can run it";
+  return !copies.empty() || place_elsewhere(draft, liveness, candidates, task)
+             ? ""
+             : "no other board can run it";
 }
 
 }  // namespace
@@ -93,7 +115,8 @@ BoardLoss forecast_loss(const Draft& draft, const state::Liveness& liveness, con
     if (local->status.container.has_kept_volumes && !is_tied)
       loss.with_anonymous_volumes.push_back(service->spec.name);
     if (runs_elsewhere) continue;
-    const std::string reason = why_stopped(draft, candidates, *local, node, loss.loses_quorum);
+    const std::string reason =
+        why_stopped(draft, liveness, candidates, *local, node, loss.loses_quorum);
     if (!reason.empty()) loss.stopped[service->spec.name] = reason;
   }
   return loss;

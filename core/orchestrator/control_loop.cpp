@@ -18,6 +18,7 @@
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/scheduled_job.h"
+#include "core/orchestrator/slot_versions.h"
 #include "core/orchestrator/updater.h"
 #include "core/orchestrator/work_queue.h"
 #include "core/placement/candidate.h"
@@ -122,6 +123,7 @@ struct ControlLoop::Impl {
   void reconcile_service(Round& round, ServiceId id) {
     round.wake = kNever;
     one_offs.supervise(round, id);
+    record_slot_versions(round, id);
     const state::Ref<Service> service = round.draft.service(id);
     const bool is_active = service && !is_suspended(*service);
     if (service) reconcile_disconnected(round, *service);
@@ -225,6 +227,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   for (const ServiceId id : impl.releases.data().stopped()) impl.services.add(id);
   if (impl.releases.run(round))
     draft.each_change([&](const auto& altered) { impl.track(altered); });
+  if (impl.has_freed_room) impl.volumes.mark_dirty();  // A drain may wait for that room.
   // Before the services: the tasks of a drained node stay while their volumes are copied.
   for (const NodeId id : impl.volumes.run(round)) {
     for (const state::Ref<Task>& task : draft.tasks_of_node(id))

@@ -3,6 +3,7 @@
 
 #include "core/model/task_devices.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/orchestrator/slot_versions.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
 
@@ -50,9 +51,10 @@ void restart_on_nodes(Round& round, RestartSupervisor& restarts, const Service& 
 void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
                       ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
+  finish_prefetches(round, *round.draft.service(id));
+  restart_on_nodes(round, restarts, *round.draft.service(id));
+  restarts.restart_old_versions(round, id);
   const Ref<Service> service = round.draft.service(id);
-  finish_prefetches(round, *service);
-  restart_on_nodes(round, restarts, *service);
 
   std::map<NodeId, Slot> slots;
   for (Slot& slot : slots_of(*service, round.draft.tasks_of_service(id))) {
@@ -81,7 +83,7 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
       if (unreported_device(node->devices, devices)) continue;  // until the node has looked
       // Ready, not running: on a node that has come back, the previous task may still be stopping.
       Task task = new_task(round, *service, slot.key, TaskState::kReady);
-      if (last) keep_untouched_version(*service, *last, task);
+      if (last) keep_untouched_version(round, *service, *last, task);
       round.draft.put(std::move(task));
     } else {
       occupied.push_back(std::move(slot));

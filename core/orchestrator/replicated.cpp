@@ -5,6 +5,7 @@
 
 #include "core/model/container_name.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/orchestrator/slot_versions.h"
 #include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 #include "core/state/volume_bindings.h"
@@ -150,7 +151,7 @@ std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
     const SlotKey key{service.id, number, NodeId()};
     Task task = new_task(round, service, key, TaskState::kReady);
     if (const auto slot = std::ranges::find(free, key, &Slot::key); slot != free.end())
-      keep_untouched_version(service, *slot->tasks.back(), task);
+      keep_untouched_version(round, service, *slot->tasks.back(), task);
     round.draft.put(std::move(task));
   }
   return numbers;
@@ -162,9 +163,10 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
                           ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
   finish_moves(round, *round.draft.service(id));
+  finish_prefetches(round, *round.draft.service(id));
+  restart_in_slots(round, restarts, *round.draft.service(id));
+  restarts.restart_old_versions(round, id);
   const Ref<Service> service = round.draft.service(id);
-  finish_prefetches(round, *service);
-  restart_in_slots(round, restarts, *service);
 
   const uint64_t wanted = service->spec.mode.replicated->replicas.value_or(1);
   std::vector<Slot> occupied;

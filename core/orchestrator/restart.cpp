@@ -7,6 +7,7 @@
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/releases/handover.h"
+#include "core/orchestrator/slot_versions.h"
 #include "core/state/dirty.h"
 #include "core/state/planned_downtime.h"
 #include "core/state/prefetch.h"
@@ -193,7 +194,50 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  keep_untouched_version(service, task, successor);
+  keep_untouched_version(round, service, task, successor);
+  put_successor(round, service, task, std::move(successor));
+}
+
+// The updater gives the slot a new successor afterwards, so the older task is always the old version.
+void RestartSupervisor::restart_old_versions(Round& round, ServiceId id) {
+  const state::Ref<Service> service = round.draft.service(id);
+  if (service->slot_versions.empty() || !service->rollout ||
+      !awaits_verdict(service->rollout->stage))
+    return;
+  Service as_deployed = *service;  // The release needs no verdict on an old version.
+  as_deployed.rollout.reset();
+  for (const Slot& slot : slots_of(*service, round.draft.tasks_of_service(id))) {
+    const SlotVersion* const version = version_of_slot(*service, {slot.key.number, slot.key.node});
+    const Task& successor = *slot.tasks.back();
+    if (version == nullptr || successor.desired_state > TaskState::kRunning ||
+        successor.spec_version != service->spec_version)
+      continue;
+    state::Ref<Task> last;
+    for (const state::Ref<Task>& task : slot.tasks) {
+      if (task->spec_version == version->spec_version) last = task;
+    }
+    const bool has_ended =
+        last && (ended_by_itself(*last) || (state::holds_reservation(*last) &&
+                                            round.liveness.of(last->node_id) == NodeState::kDown));
+    if (has_ended && !should_restart(round, as_deployed, *last)) {
+      forget_slot_version(round, slot.key);
+      continue;
+    }
+    std::optional<Task> stand_in = new_stand_in(round, *service, slot, successor);
+    if (!stand_in) continue;
+    round.set_desired(successor, TaskState::kRemove);
+    if (last && ended_by_itself(*last)) {
+      put_successor(round, *service, *last, std::move(*stand_in));
+      continue;
+    }
+    // A short history may lack the task that has failed.
+    if (!last) stand_in->start_delay = kDefaultRestartDelay;
+    round.draft.put(std::move(*stand_in));
+  }
+}
+
+void RestartSupervisor::put_successor(Round& round, const Service& service, const Task& task,
+                                      Task successor) {
   const bool is_requested = is_restart_requested(round, task);
   const bool is_move = is_requested || is_being_moved(round, service, task);
   const bool is_same_spec = task.spec_version == successor.spec_version;

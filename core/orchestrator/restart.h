@@ -42,6 +42,10 @@ class RestartSupervisor {
   // could not be prepared) is left alone until the delay is over.
   void restart(Round& round, const Service& service, const Task& task);
 
+  // Restarts the earlier version of each slot that is down because its release waits for a node. Call
+  // this after restart(), and before the updater.
+  void restart_old_versions(Round& round, ServiceId id);
+
   // Returns true if the policy wants the task to be replaced.
   bool should_restart(const Round& round, const Service& service, const Task& task);
 
@@ -64,6 +68,7 @@ class RestartSupervisor {
     std::map<TaskId, Instant> ready_since;
   };
 
+  void put_successor(Round& round, const Service& service, const Task& task, Task successor);
   void record(const Service& service, const Task& successor, Instant at);
   bool in_delay(Round& round, const Task& task);
   bool may_start(Round& round, const Slot& slot, const Task& task,

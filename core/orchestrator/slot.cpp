@@ -56,15 +56,6 @@ Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskSta
   return task;
 }
 
-void keep_untouched_version(const Service& service, const Task& predecessor, Task& successor) {
-  if (!service.has_spec_failed || !is_update_paused(service) ||
-      predecessor.spec->container == service.spec.task->container)
-    return;
-  successor.spec = predecessor.spec;
-  successor.spec_version = predecessor.spec_version;
-  successor.host_ports = predecessor.host_ports;
-}
-
 NodeId inherited_home(const Task& task) {
   return task.home_node == task.node_id ? NodeId() : task.home_node;
 }

@@ -39,10 +39,6 @@ bool is_older(const Task& a, const Task& b);
 // scheduler's confirmation.
 Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskState desired);
 
-// Gives `successor` the version of `predecessor` if a failed release has left that untouched. Otherwise,
-// each crash or power cut would spread the failed version.
-void keep_untouched_version(const Service& service, const Task& predecessor, Task& successor);
-
 // The Task::home_node of the task's successor: none if the task is at home.
 NodeId inherited_home(const Task& task);
 

@@ -7,6 +7,7 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/slot_versions.h"
 #include "core/state/dirty.h"
 #include "core/state/prefetch.h"
 #include "core/state/reservations.h"
@@ -62,11 +63,13 @@ void shut_down_others(Round& round, const Slot& slot, TaskId keep) {
   }
 }
 
-// Shuts down the slot's other tasks, except one that serves while `updated` fetches its image.
+// Shuts down the slot's other tasks, except one that serves while `updated` fetches its image, and one
+// that stands in for it.
 void stop_predecessors(Round& round, const Service& service, const Slot& slot,
                        const Task& updated) {
   bool may_keep = !state::starts_first(round.draft, service);
   for (const Ref<Task>& task : slot.tasks) {
+    if (stands_in(service, *task)) continue;
     if (may_keep && is_serving(task->status) && state::is_prefetch(service, *task, updated))
       may_keep = false;
     else if (task->id != updated.id)
@@ -405,6 +408,10 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                                   const Slot& slot) {
+  // A handover needs an old task that should run, so the next scan takes the slot again.
+  if (stands_in(service, *slot.tasks.back()) &&
+      slot.tasks.back()->desired_state == TaskState::kReady)
+    return;
   const bool start_first = state::starts_first(round.draft, service) &&
                            (!is_rolling_out(service) || has_running_task(slot)) &&
                            !awaits_stateful_original(round, service, slot.key) &&

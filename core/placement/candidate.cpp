@@ -122,7 +122,8 @@ bool awaits_next_version(const Service& service, std::span<const state::Ref<Task
 // `tasks` are those of the slot. It keeps no more than one of them had, or a reservation that can
 // never be met would close the node to all other tasks.
 std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref<Service>& service,
-                                     std::span<const state::Ref<Task>> tasks, NodeId node) {
+                                     uint64_t slot, std::span<const state::Ref<Task>> tasks,
+                                     NodeId node) {
   const bool is_stopped = service->stopped_by == StoppedBy::kRelease;
   bool will_return = is_stopped && tasks.empty();
   state::Ref<Task> last;
@@ -142,10 +143,12 @@ std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref
     if (!last || creation_index(*task) > creation_index(*last)) last = task;
   }
   if (!will_return && !awaits_next_version(*service, tasks)) return std::nullopt;
-  const Resources needed = needed_room(*service);
+  Resources needed = needed_room(*service);
+  const SlotVersion* const version = version_of_slot(*service, {slot, {}});
+  if (version != nullptr) needed = max_of(needed, version->spec->resources.reservations);
   if (is_stopped) vacant.room.stopped = service;
   if (!last) {
-    vacant.last.resources = needed;
+    vacant.last.resources = version != nullptr ? version->spec->resources.reservations : needed;
     return vacant;
   }
   const Resources whole = rest_of(min_of(needed, largest), held);
@@ -204,7 +207,7 @@ std::vector<VacantSlot> vacant_slots(const state::Draft& draft, const std::vecto
     for (const auto& [slot, index] : slots) {
       const auto own =
           std::ranges::equal_range(tasks, slot, {}, [](const auto& task) { return task->slot; });
-      auto vacant = vacancy_of(draft, service, {own.begin(), own.end()}, all[index].node->id);
+      auto vacant = vacancy_of(draft, service, slot, {own.begin(), own.end()}, all[index].node->id);
       if (!vacant) continue;
       if (is_pruned(draft, *service, ReleasePhase::kRollingBack))
         vacant->last.left_at = vacant->earlier.left_at = 0;

@@ -21,6 +21,8 @@ struct PullRequest {
   Platform platform;
   // Fetch the image for `platform` even if this node has it for another one. Pre: it is pinned.
   bool needs_platform = false;
+  // It differs for each deploy. After a lack of room, a new deploy gets a new attempt at once.
+  uint64_t deploy_key = 0;
 };
 
 struct LayerProgress {

@@ -7,6 +7,7 @@
 #include "core/model/task_volumes.h"
 #include "core/state/affinity.h"
 #include "core/state/new_task.h"
+#include "core/state/prefetch.h"
 
 namespace es::scheduler {
 
@@ -17,6 +18,8 @@ bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId s
     if (is_terminal(task->status.state) || liveness.of(task->node_id) != NodeState::kReady)
       return true;
     if (task->desired_state > TaskState::kRunning) return false;
+    // A stop-first move leaves its slot down until the new task runs.
+    if (!task->replaces.empty() && task->status.state < TaskState::kRunning) return false;
     const Ref<Task> old = draft.task(task->replaces);
     return !old || old->desired_state > TaskState::kRunning;
   });
@@ -28,12 +31,13 @@ bool can_move(const Draft& draft, const Task& task) {
          !state::has_affinity(draft, task) && !is_stateful(task) && !names_devices(*task.spec);
 }
 
-Task new_moving_task(const Service& service, const Task& old, NodeId to, UpdateOrder order,
+Task new_moving_task(const Draft& draft, const Service& service, const Task& old, NodeId to,
                      TaskId id, WallTime wall) {
   Task task = state::new_task_of(service, id, wall);
   task.slot = old.slot;
   task.node_id = to;
-  task.desired_state = order == UpdateOrder::kStartFirst ? TaskState::kRunning : TaskState::kReady;
+  task.desired_state =
+      state::starts_first(draft, service) ? TaskState::kRunning : TaskState::kReady;
   task.attempt = old.spec_version == task.spec_version ? old.attempt : 0;
   task.replaces = old.id;
   if (old.home_node != old.node_id && old.home_node != to) task.home_node = old.home_node;

@@ -18,9 +18,9 @@ inline bool is_updating(const Service& service) {
   return is_update_in_progress(service) || is_update_paused(service);
 }
 
-// Returns the task that takes the slot of `old` to the node `to`. With UpdateOrder::kStopFirst, it only
+// Returns the task that takes the slot of `old` to the node `to`. Unless the service starts first, it only
 // gets its image until `old` has ended.
-Task new_moving_task(const Service& service, const Task& old, NodeId to, UpdateOrder order,
+Task new_moving_task(const state::Draft& draft, const Service& service, const Task& old, NodeId to,
                      TaskId id, WallTime wall);
 
 }  // namespace es::scheduler

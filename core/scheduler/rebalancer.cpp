@@ -7,6 +7,7 @@
 #include "core/placement/filter.h"
 #include "core/scheduler/moves.h"
 #include "core/scheduler/ranking.h"
+#include "core/state/prefetch.h"
 
 namespace es::scheduler {
 namespace {
@@ -96,8 +97,7 @@ class MovePlanner {
   }
 
   void begin_move(const Service& service, const Task& old, NodeId to) {
-    draft_.put(
-        new_moving_task(service, old, to, UpdateOrder::kStartFirst, TaskId::draw(prng_), wall_));
+    draft_.put(new_moving_task(draft_, service, old, to, TaskId::draw(prng_), wall_));
   }
 
   Draft& draft_;
@@ -105,6 +105,12 @@ class MovePlanner {
   Prng& prng_;
   placement::Candidates candidates_;
 };
+
+// To move the only replica of a stop-first service back would be a second outage.
+bool stays_away(const Draft& draft, const Task& task) {
+  const Ref<Service> service = draft.service(task.service_id);
+  return service && slot_count_of(service->spec.mode) == 1 && !state::starts_first(draft, *service);
+}
 
 void forget_home(Draft& draft, const std::set<TaskId>& tasks) {
   for (const TaskId id : tasks) {
@@ -235,6 +241,10 @@ Instant Rebalancer::spread(Draft& draft, const state::Liveness& liveness, Instan
     for (const TaskId id : tasks) {
       const Ref<Task> task = draft.task(id);
       if (!is_displaced(task) || !can_move(draft, *task)) continue;
+      if (stays_away(draft, *task)) {
+        forget_home(draft, {id});
+        continue;
+      }
       const auto move = [&](const Service& service) { return planner->move_home(service, *task); };
       if (!try_move(task->service_id, move)) continue;
       refilling_.emplace(task->service_id, home);

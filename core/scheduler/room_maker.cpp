@@ -9,9 +9,9 @@
 #include "core/scheduler/moves.h"
 #include "core/scheduler/node_filter.h"
 #include "core/state/new_task.h"
-#include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/moves.h"
 
 namespace es::scheduler {
 
@@ -31,12 +31,52 @@ bool lacks_room(const Task& task) {
                                      task.status.reason == TaskReason::kAwaitsMoves);
 }
 
+bool may_await_drain(const Task& task) {
+  return state::needs_node(task) && state::reserves_resources(*task.spec) &&
+         (task.status.reason == TaskReason::kVolume || lacks_room(task));
+}
+
+// Returns the task's data, if that is on a drained node and has yet to find another one.
+volumes::VolumeCopies stranded_data(const Draft& draft, const state::Liveness& liveness,
+                                    const Task& task) {
+  if (!may_await_drain(task)) return {};
+  for (const Ref<VolumeCopy>& copy : placement::volume_constraint_of(draft, task).copies) {
+    const Ref<Node> owner = draft.node(copy->node_id);
+    if (!owner || owner->spec.availability != NodeAvailability::kDrain || !copy->move_error.empty())
+      continue;
+    volumes::VolumeCopies copies = volumes::mounted_together(draft, copy);
+    if (volumes::check_movable(draft, liveness, copies).ok()) return copies;
+  }
+  return {};
+}
+
+bool needs_room(const Draft& draft, const state::Liveness& liveness, const Task& task) {
+  return lacks_room(task) || !stranded_data(draft, liveness, task).empty();
+}
+
+// Returns the task for which a plan is made. If a drain moves its data, no volume ties it, and it
+// reserves the room of all slots that move with it.
+Task planned_task(const Draft& draft, const state::Liveness& liveness, Task task) {
+  const volumes::VolumeCopies copies = stranded_data(draft, liveness, task);
+  if (copies.empty()) return task;
+  TaskSpec& spec = task.spec.own();
+  std::erase_if(spec.container.mounts, [](const Mount& one) { return one.is_volume(); });
+  spec.container.labels.erase(kAffinityLabel);
+  for (const VolumeClaim& claim : volumes::live_claims(draft, copies)) {
+    if (claim != VolumeClaim{task.service_name, task.slot})
+      state::add(spec.resources.reservations,
+                 draft.service_by_name(claim.service)->spec.task->resources.reservations);
+  }
+  task.slot = UINT64_MAX;  // The anonymous volumes of the real slot would tie it.
+  return task;
+}
+
 // Returns one task of each group. Those with data come first, and then the largest.
-std::vector<Ref<Task>> tasks_without_room(const Draft& draft) {
+std::vector<Ref<Task>> tasks_without_room(const Draft& draft, const state::Liveness& liveness) {
   std::vector<Ref<Task>> tasks;
   for (const auto& [group, ids] : draft.base().waiting_tasks()) {
     Ref<Task> task = draft.task(*ids.begin());
-    if (task && lacks_room(*task)) tasks.push_back(std::move(task));
+    if (task && needs_room(draft, liveness, *task)) tasks.push_back(std::move(task));
   }
   std::ranges::stable_sort(tasks, std::greater(), [](const Ref<Task>& task) {
     return std::pair(mounts_data(*task->spec), task->spec->resources.reservations.memory_bytes);
@@ -86,11 +126,12 @@ Candidates without_predecessors(const Draft& draft, Candidates candidates, const
 
 // Returns true if the moves that are left still lead to room for the task.
 bool still_works(const Draft& draft, const state::Liveness& liveness, TaskRoomPlan& planned) {
-  const Ref<Task> task = draft.task(planned.task->id);
-  if (!task || !lacks_room(*task)) return false;
-  Candidates candidates = without_predecessors(draft, {draft, liveness}, *task);
+  const Ref<Task> waiting = draft.task(planned.task->id);
+  if (!waiting || !needs_room(draft, liveness, *waiting)) return false;
+  const Task task = planned_task(draft, liveness, *waiting);
+  Candidates candidates = without_predecessors(draft, {draft, liveness}, task);
   const auto has_node = [&] {
-    return !NodeFilter(draft, liveness, candidates, false).filter_nodes(*task).passing.empty();
+    return !NodeFilter(draft, liveness, candidates, false).filter_nodes(task).passing.empty();
   };
   if (has_node()) return false;
   const std::vector<Ref<Task>> movable = movable_tasks(draft, liveness);
@@ -120,8 +161,10 @@ std::string waiting_text(const Draft& draft, const RoomPlan& plan) {
 
 std::optional<TaskRoomPlan> next_room_plan(const Draft& draft, const state::Liveness& liveness,
                                            size_t first, size_t count) {
-  std::vector<Ref<Task>> waiting = tasks_without_room(draft);
+  std::vector<Ref<Task>> waiting = tasks_without_room(draft, liveness);
   if (waiting.empty()) return std::nullopt;
+  for (Ref<Task>& task : waiting)
+    task = std::make_shared<const Task>(planned_task(draft, liveness, *task));
   const std::vector<Ref<Task>> movable = movable_tasks(draft, liveness);
   if (movable.empty()) return std::nullopt;
   Candidates present(draft, liveness);
@@ -171,7 +214,10 @@ struct RoomMaker::Step {
 void RoomMaker::on_event(const state::Event& event) {
   has_changed_ = true;
   const auto* task = std::get_if<state::Altered<Task>>(&event);
-  if (task != nullptr && task->after && lacks_room(*task->after)) may_lack_room_ = true;
+  // A drain may begin while a task with data is pending already.
+  if (std::holds_alternative<state::Altered<Node>>(event)) may_lack_room_ = true;
+  if (task != nullptr && task->after && (lacks_room(*task->after) || may_await_drain(*task->after)))
+    may_lack_room_ = true;
 }
 
 void RoomMaker::restore(const Step& step) {
@@ -282,7 +328,7 @@ void RoomMaker::search(Step& step) {
     step.wake = earlier(step.wake, next_search_at_);
     return;
   }
-  const size_t waiting_count = tasks_without_room(step.draft).size();
+  const size_t waiting_count = tasks_without_room(step.draft, step.liveness).size();
   if (searched_count_ >= waiting_count) searched_count_ = 0;
   if (waiting_count == 0) {
     may_lack_room_ = false;
@@ -294,7 +340,7 @@ void RoomMaker::search(Step& step) {
   searched_count_ += kMaxTasksPerSearch;
   if (plan_ || searched_count_ >= waiting_count) searched_count_ = 0;
   if (plan_) {
-    moves_.waiting = state::group_of(*plan_->task);
+    moves_.waiting = state::group_of(*step.draft.task(plan_->task->id));
     moves_.reason = waiting_text(step.draft, plan_->plan);
   } else if (has_changed_ || searched_count_ > 0) {
     step.wake = earlier(step.wake, next_search_at_);
@@ -313,10 +359,8 @@ void RoomMaker::advance(Step& step) {
     return;
   }
   const Service& service = *draft.service(move.task->service_id);
-  const UpdateOrder order =
-      state::starts_first(draft, service) ? UpdateOrder::kStartFirst : UpdateOrder::kStopFirst;
   Task task =
-      new_moving_task(service, *move.task, move.to, order, TaskId::draw(step.prng), step.wall);
+      new_moving_task(draft, service, *move.task, move.to, TaskId::draw(step.prng), step.wall);
   watched_.push_back({task.id, move.task, step.now + kRoomMoveTimeout});
   last_moved_ = move.task->id;
   draft.put(std::move(task));

@@ -71,6 +71,8 @@ void share_specs(Service& service, const Ref<Service>& before) {
   if (!before) return;
   service.previous_spec->task.share_with(before->spec.task);
   if (before->previous_spec) service.previous_spec->task.share_with(before->previous_spec->task);
+  for (SlotVersion& version : service.slot_versions)
+    version.spec.share_with(service.previous_spec->task);
 }
 
 template <class T>

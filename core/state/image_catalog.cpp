@@ -140,6 +140,7 @@ ImageRetention image_needs(const Tables& tables) {
   for (const auto& [id, service] : tables.rows<Service>()) {
     add(*service->spec.task, needs.needed);
     if (service->previous_spec) add(*service->previous_spec->task, needs.needed);
+    for (const SlotVersion& version : service->slot_versions) add(*version.spec, needs.needed);
     if (!is_update_in_progress(*service) && !is_update_paused(*service)) continue;
     for (const auto& task : tables.tasks_of_service(id)) {
       if (task->spec_version != service->spec_version &&

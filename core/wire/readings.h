@@ -14,6 +14,7 @@
 #include "core/base/id.h"
 #include "core/model/board.h"
 #include "core/model/disk_space.h"
+#include "core/model/host_path.h"
 #include "core/model/volume_mirror.h"
 #include "core/wire/clock.h"
 
@@ -29,16 +30,21 @@ constexpr size_t kMaxSilentNfsServers = 4;
 constexpr size_t kMaxSettingsErrors = 5;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
+constexpr size_t kMaxImageDigests = 4;
+
 struct TaskReadings {
   TaskId task;
   std::optional<int64_t> cpu_ns;              // since the container started
   std::optional<int64_t> memory_bytes;        // without inactive files, as in `docker stats`
   std::optional<int64_t> written_bytes = {};  // to all disks, since the container started
+  // Only if its image is not pinned: the digests under which that came from its registry.
+  std::vector<std::string> image_digests = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Task", &TaskReadings::task), field(2, "CPUNanoseconds", &TaskReadings::cpu_ns),
       field(3, "MemoryBytes", &TaskReadings::memory_bytes),
-      field(4, "WrittenBytes", &TaskReadings::written_bytes));
+      field(4, "WrittenBytes", &TaskReadings::written_bytes),
+      field(5, "ImageDigests", &TaskReadings::image_digests));
   bool operator==(const TaskReadings&) const = default;
 };
 
@@ -222,6 +228,7 @@ struct NodeReadings {
   std::vector<DamagedImage> damaged_images = {};  // at most kMaxDamagedImages
   // The directory in which a former manager keeps the state from before a restore; empty: none.
   std::string superseded_state = {};
+  HostPaths host_paths = {};  // The sources of the services' bind mounts; only with the tasks.
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -250,6 +257,7 @@ struct NodeReadings {
       field(37, "ReportError", &NodeReadings::report_error),
       field(38, "DamagedImages", &NodeReadings::damaged_images),
       field(39, "SupersededState", &NodeReadings::superseded_state),
+      field(42, "HostPaths", &NodeReadings::host_paths),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

@@ -9,6 +9,7 @@
 #include "services/daemon/alerting/site_monitor.h"
 #include "services/daemon/api/docker_api.h"
 #include "services/daemon/api/read_only_api.h"
+#include "services/daemon/api/releases/image_pinner.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/backup/backup_receiver.h"
 #include "services/daemon/container_api/container_api.h"
@@ -47,6 +48,7 @@ class ApiServer {
   const api::Backends backends_;
   api::DockerApi api_;
   api::ReadOnlyApi read_only_api_{api_};
+  api::ImagePinner pinner_{backends_, node_.log.with_component("images")};
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
   BackupReceiver backups_{node_};
   MetricsServer metrics_server_;

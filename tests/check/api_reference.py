@@ -13,6 +13,7 @@ PAGE = ROOT / "docs/internals/formats/api.md"
 ACCESS = {"kAnyNode": "any node", "kManager": "a manager", "kLinearizable": "a manager"}
 SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "WallTime": "time", "Labels": "object of strings",
            "Duration": "nanoseconds", "json::Json": "JSON"}
+ALIASES = {"HostPaths": "std::vector<HostPath>"}
 INTRODUCTION = """# The API at /edgeswarm/v1
 
 <!-- tests/check/api_reference.py writes this page from the field lists in services/shared/schema. -->
@@ -53,6 +54,7 @@ class Page:
         self.pending = [name for name, (_, body, _) in self.own.items() if "kFields" in body] + ["Reason", "Channel", "UpdateChannel"]
 
     def type_text(self, kind):
+        kind = ALIASES.get(kind, kind)
         if wrapper := re.fullmatch(r"std::(optional|vector|map)<(?:std::string, )?(.*)>", kind):
             texts = {"optional": "{}, optional", "vector": "list of {}", "map": "object of {}"}
             return texts[wrapper[1]].format(self.type_text(wrapper[2]))

@@ -356,6 +356,46 @@ void ReleaseWorkload::cut_power() {
   cluster_.run(seconds(10));
 }
 
+// A slot whose old version could run is never down because of a release that waits.
+std::string ReleaseWorkload::check_waiting_release() {
+  std::vector<state::Ref<Service>> services = drawn_services(*cluster_.tables());
+  if (newest()->phase != ReleasePhase::kSucceeded ||
+      cluster_.tables()->cluster()->reboot.is_running() ||
+      std::ranges::any_of(services, [this](const auto& one) { return is_broken(one->spec.name); }))
+    return {};
+  std::erase_if(services, [](const auto& one) { return DrawnStack::is_step(one->spec); });
+  if (services.empty()) return {};
+  const std::string name = services[prng_.below(services.size())]->spec.name;
+  const std::vector<std::string> images = serving_images(cluster_, name);
+  StackRelease release;
+  release.stack = kDrawnStackName;
+  release.origin.request_id = std::to_string(++request_count_);
+  release.services = newest()->services;
+  for (ServiceSpec& spec : release.services) {
+    if (spec.name == name) spec.task.own().resources.reservations.cpu_nano = 1'000'000'000'000;
+  }
+  if (const auto accepted = cluster_.command(orchestrator::SubmitRelease{{std::move(release)}});
+      !accepted.ok())
+    return "a release that cannot be placed is refused: " + accepted.error().message;
+  const auto serves = [&] { return serving_images(cluster_, name) == images; };
+  cluster_.run(seconds(30));
+  for (int faults = 0; faults < 3; ++faults) {
+    if (prng_.chance(1, 2)) cut_power();
+    const auto last =
+        std::find_if(containers_.rbegin(), containers_.rend(),
+                     [&](const Container& one) { return one.slot.starts_with(name + "."); });
+    for (size_t i = 0; i < cluster_.size() && last != containers_.rend(); ++i) {
+      if (cluster_.board(i).is_up()) cluster_.board(i).runtime().kill(last->task, 137);
+    }
+    cluster_.run(seconds(static_cast<int64_t>(1 + prng_.below(10))));
+    if (!cluster_.run_until(seconds(kSettleTimeoutSeconds), [&] { return newest() && serves(); }))
+      return "service " + name + " is down while its release waits";
+  }
+  const ReleaseOrigin origin{std::to_string(++request_count_)};
+  static_cast<void>(cluster_.command(orchestrator::RollBackStack{kDrawnStackName, 0, origin}));
+  return settle();
+}
+
 std::string ReleaseWorkload::finish(int count) {
   std::string wrong = settle();
   for (int left = count; left > 0 && wrong.empty(); --left) {
@@ -389,6 +429,7 @@ std::string ReleaseWorkload::finish(int count) {
     wrong = check_outcome(before);
     if (wrong.empty() && is_calm && left > 1) wrong = check_starts(before, first_container);
   }
+  if (wrong.empty()) wrong = check_waiting_release();
   if (!wrong.empty()) return wrong + describe();
   cluster_.world().script.on_start = nullptr;
   return {};

@@ -31,7 +31,8 @@ class ReleaseWorkload {
   // trial was over could not fail that trial.
   void note_untried_services();
   // Call this when the cluster has converged. Checks the outcome, and then `count` more releases, the last
-  // of which loses its leader or the whole site. Returns what is wrong; empty: nothing.
+  // of which loses its leader or the whole site, and one that cannot be placed. Returns what is wrong;
+  // empty: nothing.
   std::string finish(int count);
 
  private:
@@ -56,6 +57,7 @@ class ReleaseWorkload {
   std::string settle();
   std::string check_services();
   std::string check_verdicts();
+  std::string check_waiting_release();
   std::string check_outcome(const state::Tables& before);
   std::string check_starts(const state::Tables& before, size_t first_container);
 

@@ -354,6 +354,22 @@ struct AdoptKeyList {
   bool operator==(const AdoptKeyList&) const = default;
 };
 
+// Gives a service that awaits a pin the build that it runs. Errors: kNotFound, kInvalid; kPrecondition
+// if it no longer awaits one for `image`.
+struct PinImage {
+  static constexpr uint32_t kSince = 13;
+
+  ServiceId id;
+  std::string image;
+  std::string digest;
+  std::vector<TaskId> others;  // These run another build, and are replaced as in an update.
+
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &PinImage::id), field(2, "Image", &PinImage::image),
+                 field(3, "Digest", &PinImage::digest), field(4, "Others", &PinImage::others));
+  bool operator==(const PinImage&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
@@ -362,14 +378,15 @@ using LaterCommands =
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
                  RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode,
-                 CreateSample>;
+                 PinImage, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode,
+                 PinImage>;
 #endif
 
 using Command =

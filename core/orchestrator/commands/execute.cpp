@@ -26,6 +26,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/commands/volume_commands.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/one_off.h"
 #include "core/orchestrator/reboot.h"
@@ -398,7 +399,7 @@ Result<CommandResult> execute(const Command& command, state::Draft& draft,
   return dispatch(create_single_service, update_service, remove_service, submit_release,
                   roll_back_stack, stop_stack, run_one_off, move_volume, promote_volume,
                   update_volume, restore_volume, replace_lost_node, update_alerts, update_site,
-                  rebalance_service);
+                  rebalance_service, pin_image);
 }
 
 }  // namespace es::orchestrator

@@ -29,6 +29,9 @@ bool needs_file(const state::Draft& draft, const Service& service, FileId file) 
   if (refers_to_file(*service.spec.task, file) ||
       (may_roll_back(service) && refers_to_file(*service.previous_spec->task, file)))
     return true;
+  for (const SlotVersion& version : service.slot_versions) {
+    if (refers_to_file(*version.spec, file)) return true;
+  }
   return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const auto& task) {
     return task->desired_state <= TaskState::kComplete && !is_terminal(task->status.state) &&
            refers_to_file(*task->spec, file);

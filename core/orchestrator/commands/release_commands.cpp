@@ -10,6 +10,7 @@
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/network_services.h"
@@ -319,8 +320,8 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
       return invalid("the request has stack " + requested.stack + " twice");
     if (origin.bundle) ES_CHECK(check_bundle_release(draft, origin, requested.stack));
     ES_CHECK(check_same_place(draft, requested));
-    ES_TRY(StackRelease release,
-           plan_release(draft, earlier, requested, command.prunes, context.wall, command.spared));
+    ES_TRY(StackRelease release, plan_release(draft, earlier, with_present_pins(draft, requested),
+                                              command.prunes, context.wall, command.spared));
     ES_CHECK(check_no_second_writer(draft, context, release));
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
@@ -343,7 +344,10 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
   }
   ES_CHECK(check_followers(scratch, accepted));
   for (const StackRelease& requested : command.releases) {
-    for (size_t i = 0; i < requested.services.size(); ++i) set_data_rule(draft, requested, i);
+    for (size_t i = 0; i < requested.services.size(); ++i) {
+      set_data_rule(draft, requested, i);
+      set_awaited_pin(draft, requested, i);
+    }
   }
   for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);

@@ -306,13 +306,15 @@ void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& rel
 
 void ReleaseSupervisor::watch_rollback(Round& round, const std::vector<StackRelease>& releases) {
   Instant ends_at = kNever;
+  bool have_worked = true;
   for (const StackRelease& release : releases) {
     TrialMonitor& monitor = trials_.try_emplace(release.id, round, release).first->second;
     ends_at = earlier(ends_at, monitor.ends_at());
+    have_worked = monitor.have_old_versions_worked(round, release) && have_worked;
     if (const auto loop = monitor.find_crash_loop(round, release))
       return go_forward(round, releases, release, *loop);
   }
-  if (round.now < ends_at) return round.wake_at(ends_at);
+  if (!have_worked && round.now < ends_at) return round.wake_at(ends_at);
   for (const StackRelease& release : releases) end_trial(round.draft, release.stack, round.wall);
 }
 

@@ -177,8 +177,10 @@ std::string ReleaseView::placement_obstacle(size_t index) const {
   if (!finds_node(member, stopping)) return "no node that is up can run it";
   for (size_t i = 0; i < members_.size(); ++i) {
     const Member& other = members_[i];
-    if (!awaits_turn(other.stage) || other.progress.ready == 0 ||
-        !stops_for_step(release_, i, index))
+    // A service that is only restarting would be down for good, too.
+    const bool serves = other.progress.ready > 0;
+    const bool should_run = other.service && !is_suspended(*other.service);
+    if (!awaits_turn(other.stage) || !(serves || should_run) || !stops_for_step(release_, i, index))
       continue;
     const auto is_unmet = [&](const Dependency& dependency) {
       return dependency.condition != DependencyCondition::kCompleted &&
@@ -186,7 +188,7 @@ std::string ReleaseView::placement_obstacle(size_t index) const {
     };
     const auto is_lost = [&](const Member* one) { return !waits_for_stopped_service(*one); };
     if (!finds_node(other, stopping) ||
-        (std::ranges::any_of(lacking_prerequisites(i), is_lost) &&
+        (serves && std::ranges::any_of(lacking_prerequisites(i), is_lost) &&
          std::ranges::any_of(dependencies_of(other.spec.task->container.labels), is_unmet)))
       return "service " + other.spec.name + " must stop for it, but could not start again";
   }

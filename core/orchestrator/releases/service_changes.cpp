@@ -8,11 +8,13 @@
 #include "core/model/static_address.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_progress.h"
 #include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/slot_versions.h"
 
 namespace es::orchestrator {
 
@@ -42,14 +44,12 @@ bool has_data(const Draft& draft, const Service& service, const TaskSpec& next) 
 }
 
 bool has_new_version_started(const Draft& draft, const Service& service) {
+  if (service.started_version == service.spec_version) return true;
+  // A lower level does not store the start, and a short history lacks the crashed task.
+  const bool is_stored = draft.base().feature_level() >= kSlotVersionLevel;
   return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const Ref<Task>& task) {
-    const TaskStatus& status = task->status;
-    if (task->spec_version != service.spec_version) return false;
-    if (!status.container.container_id.empty() || status.state == TaskState::kComplete) return true;
-    if (status.restarts.failure_streak > 0) return true;  // A short history lacks the crashed task.
-    // A task that may start counts, because its node may not have reported the start yet.
-    return state::holds_reservation(*task) && task->desired_state > TaskState::kReady &&
-           status.wait->kind != WaitKind::kDependency;
+    return task->spec_version == service.spec_version &&
+           (may_have_started(*task) || (!is_stored && task->status.restarts.failure_streak > 0));
   });
 }
 
@@ -286,6 +286,7 @@ Result<CommandResult> apply_service(Draft& draft, const CommandContext& context,
     after.is_skipped = plan.is_step && !plan.runs_step();
   });
   set_data_rule(draft, release, index);
+  set_awaited_pin(draft, release, index);
   if (starts_if_ended(release, plan)) start_ended_slots(draft, *draft.service(before->id));
   return result;
 }
@@ -339,8 +340,9 @@ UndoAction undo_action(const Draft& draft, const StackRelease& release, const Se
   if (rollout.undo == UndoAction::kNone || keeps_new_version(rollout.undo)) return rollout.undo;
   if (is_step) return rollout.undo;  // Its old version does not run again.
   if (spec.update && spec.update->failure_action == FailureAction::kRollback) return rollout.undo;
-  const bool has_passed =
-      rollout.stage == RolloutStage::kPassed || release.trial.state == TrialState::kFailed;
+  // A scheduled job passes without a run.
+  const bool has_passed = !is_job(service) && (rollout.stage == RolloutStage::kPassed ||
+                                               release.trial.state == TrialState::kFailed);
   if (!has_passed && !has_new_version_started(draft, service)) return rollout.undo;
   if (!has_data(draft, service, *spec.task)) return rollout.undo;
   // The way back leads to the newer program, which has written the data.

@@ -6,6 +6,7 @@
 #include "core/orchestrator/crash_loop.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_monitor.h"
+#include "core/state/dirty.h"
 
 namespace es::orchestrator {
 
@@ -19,6 +20,9 @@ constexpr Duration kOutageGracePeriod = minutes(2);
 // A crash can come before the leader knows of the outage that has caused it. This must exceed the time
 // in which gossip detects a dead board.
 constexpr Duration kVerdictDelay = seconds(8);
+// An old version that has served for this long can read its data, so a later crash has another cause.
+constexpr Duration kProofTimeWithCheck = minutes(1);
+constexpr Duration kProofTimeWithoutCheck = minutes(3);
 
 bool is_on_trial(const StackRelease& release, size_t index) {
   const ServiceMode& mode = release.services[index].mode;
@@ -136,13 +140,35 @@ bool TrialMonitor::is_excused(const Round& round, const StackRelease& release, s
   return round.now < outage_until_;
 }
 
+bool TrialMonitor::have_old_versions_worked(Round& round, const StackRelease& release) {
+  const auto known_times = std::exchange(serving_since_, {});
+  bool have_worked = true;
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    const Ref<Service> service = round.draft.service_by_name(release.services[i].name);
+    if (!service || !is_on_trial(release, i) || proven_.contains(i)) continue;
+    for (const Ref<Task>& task : round.draft.tasks_of_service(service->id)) {
+      if (!is_serving(task->status) || round.liveness.of(task->node_id) != NodeState::kReady ||
+          state::is_dirty(*service, *task, round.draft.node(task->node_id).get()))
+        continue;
+      Instant& since = serving_since_[task->id] =
+          known_times.contains(task->id) ? known_times.at(task->id) : kNever;
+      const bool has_check = task->status.container.has_health_check;
+      if (has_lasted(round, true, since, has_check ? kProofTimeWithCheck : kProofTimeWithoutCheck))
+        proven_.insert(i);
+    }
+    have_worked = have_worked && proven_.contains(i);
+  }
+  if (suspected_ && proven_.contains(suspected_->index)) suspected_.reset();
+  return have_worked;
+}
+
 // A failure streak outlasts its cause by minutes. So only a further crash is a verdict.
 std::optional<TrialMonitor::CrashLoop> TrialMonitor::find_crash_loop(Round& round,
                                                                      const StackRelease& release) {
   observe_nodes(round);
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const Ref<Service> service = round.draft.service_by_name(release.services[i].name);
-    if (!service || !is_on_trial(release, i)) continue;
+    if (!service || !is_on_trial(release, i) || proven_.contains(i)) continue;
     const bool has_excuse = is_excused(round, release, i);
     const std::vector<Slot> slots = slots_of(*service, round.draft.tasks_of_service(service->id));
     VersionMonitor version;

@@ -37,6 +37,9 @@ class TrialMonitor {
 
   // Call this in each round. Returns a crash loop in which a task has crashed without an excuse.
   std::optional<CrashLoop> find_crash_loop(Round& round, const StackRelease& release);
+  // For the trial of a rollback; call it before find_crash_loop(). Returns true when all old versions
+  // have shown that they work.
+  bool have_old_versions_worked(Round& round, const StackRelease& release);
   Instant ends_at() const { return ends_at_; }
 
  private:
@@ -54,8 +57,10 @@ class TrialMonitor {
   std::map<NodeId, SeenNode> nodes_;
   // For each service, when a dependency was last down; kNever: one still is.
   std::map<size_t, Instant> dependency_down_until_;
-  std::map<SlotKey, uint64_t> failures_;  // The last results of failures_in_a_row().
-  std::set<std::string> seen_healthy_;    // The dependencies that have served in this trial.
+  std::map<SlotKey, uint64_t> failures_;     // The last results of failures_in_a_row().
+  std::set<std::string> seen_healthy_;       // The dependencies that have served in this trial.
+  std::map<TaskId, Instant> serving_since_;  // Of the tasks of old versions.
+  std::set<size_t> proven_;                  // The services whose old version has worked.
   std::optional<CrashLoop> suspected_;
   Instant suspected_since_ = kNever;
 };

@@ -204,4 +204,22 @@ state::Liveness liveness_of(const ClusterBackend& cluster) {
   return liveness;
 }
 
+state::Liveness liveness_of(const ClusterBackend& cluster, const wire::ReadingsByNode& readings) {
+  state::Liveness liveness = liveness_of(cluster);
+  for (const auto& [id, one] : readings) liveness.set_paths(id, one.host_paths);
+  return liveness;
+}
+
+void collect_all_readings(const Backends& backends,
+                          std::function<void(wire::ReadingsByNode)> done) {
+  backends.cluster.collect_readings(
+      true, seconds(2),
+      [self = backends.membership.status().node, own = backends.host.readings(true),
+       done = std::move(done)](Result<wire::ReadingsByNode> others) {
+        wire::ReadingsByNode all = std::move(others).value_or({});
+        all[self] = own;
+        done(std::move(all));
+      });
+}
+
 }  // namespace es::daemon::api

@@ -35,5 +35,10 @@ Json service_status(const Backends& backends, const Service& service);
 
 // The states of all nodes, for the rules of the core. Pre: this node is a manager.
 state::Liveness liveness_of(const ClusterBackend& cluster);
+// The same, with the host paths that the nodes have reported in `readings`.
+state::Liveness liveness_of(const ClusterBackend& cluster, const wire::ReadingsByNode& readings);
+
+// Gets the readings, with the tasks, of this node and of all that answer within two seconds.
+void collect_all_readings(const Backends& backends, std::function<void(wire::ReadingsByNode)> done);
 
 }  // namespace es::daemon::api

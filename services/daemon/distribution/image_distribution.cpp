@@ -10,6 +10,9 @@ namespace {
 
 // A shorter transfer reports no bytes. The agent passes on only a few of the reports.
 constexpr Duration kProgressInterval = seconds(2);
+// After a lack of room, the next attempt needs a deploy, this much more room, or this much time.
+constexpr uint64_t kMinRoomGainBytes = 16 << 20;
+constexpr Duration kMisfitRetryDelay = hours(6);
 
 // Pre: the reference is valid, or an image ID.
 es::distribution::FetchRequest fetch_request_of(const ports::PullRequest& request,
@@ -43,6 +46,22 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
       for_registries_(post, kMaxThreads),
       for_clients_(post, kMaxThreads) {}
 
+uint64_t ImageDistribution::room_bytes() const {
+  return installer_.free_bytes() + images_.removable_bytes(images::Reclaim::kCopies);
+}
+
+// Returns null if the request gets an attempt.
+const ImageDistribution::Misfit* ImageDistribution::find_misfit(const ports::PullRequest& request) {
+  std::erase_if(misfits_, [&](const auto& one) {
+    return os::steady_now() >= one.second.retry_at ||
+           room_bytes() >= one.second.room_bytes + kMinRoomGainBytes;
+  });
+  const auto found = misfits_.find(request.reference);
+  return found == misfits_.end() || !found->second.deploy_keys.contains(request.deploy_key)
+             ? nullptr
+             : &found->second;
+}
+
 void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Done<void> done) {
   std::optional<ports::Image> here = images_.find(request.reference);
   if (here && here->is_copy && !suits(request.platform, here->platform, here->platforms))
@@ -52,6 +71,8 @@ void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Do
   const std::string name = images::familiar_reference(request.reference).value_or("");
   const bool is_final = here && std::ranges::count(here->copied_tags, name) == 0;
   if (is_final || !images::RemoteName::parse(request.reference).ok()) return done({});
+  if (const Misfit* const misfit = find_misfit(request))
+    return done(here ? Status() : Status(misfit->error));
   auto pending = std::ranges::find_if(pending_pulls_, [&](const PendingPull& one) {
     return one.request.reference == request.reference && one.request.login == request.login &&
            one.request.platform == request.platform;
@@ -109,6 +130,9 @@ void ImageDistribution::start_transfer(PendingPull& pending,
                                                                     : fetch.copy(action.fetch);
       },
       [this, id = action.fetch](const Status& status) {
+        const auto own = std::ranges::find(pending_pulls_, id, &PendingPull::fetch);
+        if (own != pending_pulls_.end() && !status.ok() && status.error().reason == Reason::kNoRoom)
+          own->has_lacked_room = true;
         exchange_.distributor().transferred(id, status);
         exchange_.advance();
       });
@@ -142,6 +166,15 @@ ImageDistribution::PendingPull ImageDistribution::remove(std::list<PendingPull>:
 void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status fetched) {
   const PendingPull ended = remove(pending);
   const std::string& reference = ended.request.reference;
+  if (!fetched.ok() && ended.has_lacked_room) {
+    Misfit& misfit = misfits_[reference];
+    misfit.error = prefixed("cannot store image " + reference + ": ", fetched.error());
+    misfit.room_bytes = room_bytes();
+    misfit.retry_at = os::steady_now() + kMisfitRetryDelay;
+    misfit.deploy_keys.insert(ended.request.deploy_key);
+  } else if (fetched.ok()) {
+    misfits_.erase(reference);
+  }
   if (!fetched.ok() && !ended.request.needs_platform &&
       images_.find(reference)) {  // as Docker does
     log_.warn("cannot update image; using the local copy",

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <set>
 #include <string>
 
 #include "services/daemon/distribution/fetch.h"
@@ -51,10 +52,20 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
     uint64_t transfer_job = 0;
     uint64_t registry_job = 0;
     std::string message = {};  // the last report
+    bool has_lacked_room = false;
+  };
+  // An image for which the disk had no room. Another attempt would only download it again.
+  struct Misfit {
+    Error error;
+    uint64_t room_bytes = 0;
+    Instant retry_at;
+    std::set<uint64_t> deploy_keys;  // of the requests that have had their attempt
   };
 
   void execute(const es::distribution::Action& action) override;
   void start_transfer(PendingPull& pending, const es::distribution::Action& action);
+  uint64_t room_bytes() const;
+  const Misfit* find_misfit(const ports::PullRequest& request);
   void report_progress();
   PendingPull remove(std::list<PendingPull>::iterator pending);
 
@@ -67,6 +78,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   Installer installer_;
   const Fetch::Context context_{options_.registries, exchange_, installer_};
   std::list<PendingPull> pending_pulls_;
+  std::map<std::string, Misfit> misfits_;  // by reference
   Listener listener_;
   // By the hash of the registry's name, which bounds the memory. A collision only delays an error.
   std::array<uint64_t, 64> response_counts_{};

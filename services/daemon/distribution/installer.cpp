@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <atomic>
 
+#include "core/base/amount.h"
 #include "platform/linux/layers/layer_packer.h"
+#include "platform/linux/os/disk_space.h"
 #include "services/shared/images/reference.h"
 
 namespace es::daemon::distribution {
@@ -135,6 +137,13 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
     missing.push_back(blob);
     installation.progress.total_bytes += blob.size_bytes;
   }
+  // A node sends only the chunks that this one lacks, so the size says little about its layers.
+  // A layer above the limit has an error of its own.
+  const bool is_too_large = std::ranges::any_of(missing, [](const images::LayerBlob& blob) {
+    return blob.size_bytes > layers::LayerLimits().max_bytes;
+  });
+  if (!request.source.is_peer() && !is_too_large)
+    ES_CHECK(check_fits(request, installation.progress.total_bytes));
   {
     const std::lock_guard lock(mutex_);
     installations_.push_back(&installation);
@@ -143,7 +152,8 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
   for (const images::LayerBlob& blob : missing) {
     if (const Status fetched = fetch_exclusively(installation, blob); !fetched.ok())
       return Error{fetched.error().code,
-                   "layer " + blob.digest.substr(7, 12) + ": " + fetched.error().message};
+                   "layer " + blob.digest.substr(7, 12) + ": " + fetched.error().message,
+                   fetched.error().reason};
     request.on_progress({blob.digest, Step::kComplete});
     done_bytes += blob.size_bytes;
     if (done_bytes > 0) set_done_bytes(installation, done_bytes);
@@ -156,6 +166,27 @@ Status Installer::install_held(Installation& installation, images::RemoteImage& 
     ES_CHECK(library.add_images({remote.planned}));
     return {};
   });
+}
+
+uint64_t Installer::free_bytes() const {
+  const DiskSpace disk = os::disk_space(store().packs_dir());
+  if (disk.total_bytes == 0) return UINT64_MAX / 2;
+  return static_cast<uint64_t>(std::max<int64_t>(disk.available_bytes - disk.low_bytes() / 2, 0));
+}
+
+// A pack takes about as much as the compressed layer, and the link may be metered.
+Status Installer::check_fits(const Request& request, uint64_t missing_bytes) {
+  if (missing_bytes <= free_bytes()) return {};
+  ES_TRY(const uint64_t removable_bytes, request.job.call<uint64_t>([this](const auto& done) {
+    done(images_.removable_bytes(images::Reclaim::kCopies));
+  }));
+  const uint64_t room_bytes = free_bytes() + removable_bytes;
+  if (missing_bytes <= room_bytes) return {};
+  return Error{Errc::kLimit,
+               "the disk is almost full: the image needs at least " + human_size(missing_bytes) +
+                   ", so " + human_size(missing_bytes - room_bytes) +
+                   " are missing; remove what you do not need",
+               Reason::kNoRoom};
 }
 
 // The images of a stack often have the same base. Only one job fetches it.
@@ -173,8 +204,8 @@ Status Installer::fetch_exclusively(Installation& installation, const images::La
   while (!try_acquire()) ES_CHECK(request.job.cancellation().sleep(milliseconds(50)));
   Status fetched =
       images_.store().has_intact_layer(blob.diff_id) ? Status() : fetch(installation, blob);
-  // Two different chunks can have the same hash.
-  if (!fetched.ok() && fetched.error().code == Errc::kInvalid && request.source.disable_delta())
+  // Two different chunks can have the same hash, and a mirror can have a damaged layer.
+  if (!fetched.ok() && fetched.error().code == Errc::kInvalid && request.source.fall_back())
     fetched = fetch(installation, blob);
   const std::lock_guard lock(mutex_);
   fetching_.erase(blob.diff_id);

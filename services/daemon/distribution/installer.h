@@ -46,6 +46,8 @@ class Installer {
   // Of the running install() of the image with this reference or ID, if there is one. Cheap; may be
   // called from any thread.
   std::optional<Progress> progress(const std::string& reference) const;
+  // Returns how much the store can take, without the images that it may remove.
+  uint64_t free_bytes() const;
   const layers::LayerStore& store() const { return images_.store(); }
 
  private:
@@ -57,6 +59,7 @@ class Installer {
   class ProgressSource;
 
   Status install_held(Installation& installation, images::RemoteImage& remote);
+  Status check_fits(const Request& request, uint64_t missing_bytes);
   Status fetch_exclusively(Installation& installation, const images::LayerBlob& blob);
   Status fetch(Installation& installation, const images::LayerBlob& blob);
   void set_done_bytes(Installation& installation, uint64_t bytes);

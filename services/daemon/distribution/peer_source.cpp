@@ -148,7 +148,7 @@ std::unique_ptr<layers::ByteSource> PeerSource::layer(const images::LayerBlob& b
   return std::make_unique<Frames>(*this, blob.diff_id, index_.value_or(nullptr));
 }
 
-bool PeerSource::disable_delta() {
+bool PeerSource::fall_back() {
   index_.emplace(nullptr);
   return has_omitted_;
 }

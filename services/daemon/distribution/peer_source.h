@@ -30,7 +30,7 @@ class PeerSource final : public images::ImageSource {
 
   bool is_peer() const override { return true; }
   uint64_t received_bytes() const override { return received_bytes_; }
-  bool disable_delta() override;
+  bool fall_back() override;  // From now on, layers are fetched whole.
 
  private:
   class Chunks;

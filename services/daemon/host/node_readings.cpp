@@ -11,6 +11,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
+#include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/lenient.h"
 
@@ -38,6 +39,22 @@ void read_processor_times(const board::Machine& machine, wire::NodeReadings& rea
 std::optional<int64_t> scaled_number(std::string_view text, int64_t unit) {
   const auto count = board::first_number(text);
   return count ? std::optional(*count * unit) : std::nullopt;
+}
+
+// The name may mean another image by now, so the task's root file system is asked.
+std::vector<std::string> registry_digests_of(const images::LocalImages& images, const Task& task) {
+  const std::string& reference = task.spec->container.image;
+  if (reference.find('@') != reference.npos) return {};
+  const auto name = images::RemoteName::parse(reference);
+  const std::string id = images.root_of(task.id).image_id;
+  const std::optional<ports::Image> image = id.empty() ? std::nullopt : images.find(id);
+  if (!name.ok() || !image || !image->is_copy) return {};
+  std::vector<std::string> digests;
+  for (const std::string& one : image->digests) {
+    if (one.starts_with(name->repository + "@") && digests.size() < wire::kMaxImageDigests)
+      digests.push_back(one.substr(name->repository.size() + 1));
+  }
+  return digests;
 }
 
 wire::TaskReadings read_task(const cgroup::Tree& cgroups, TaskId task) {
@@ -134,11 +151,13 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.mirrors = member->node().agent().volumes().readings(node.loop.now());
   const runtime::ContainerRuntime* const runtime = node.containers.runtime();
   if (!with_tasks || runtime == nullptr) return readings;
+  readings.host_paths = member->node().agent().volumes().paths().found();
   readings.docker_volumes = docker_volume_names(machine);
   for (const auto& [id, local] : member->node().agent().tasks()) {
     if (!container_runs(local.status) || readings.tasks.size() == wire::kMaxTaskReadings) continue;
     readings.tasks.push_back(read_task(runtime->cgroups(), id));
     readings.tasks.back().written_bytes = member->pressure().written_bytes(id);
+    readings.tasks.back().image_digests = registry_digests_of(node.images, local.task);
   }
   return readings;
 }

@@ -53,7 +53,9 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     keep_between(task.cpu_ns, 0);
     keep_between(task.memory_bytes, 0);
     keep_between(task.written_bytes, 0);
+    task.image_digests.resize(std::min(task.image_digests.size(), wire::kMaxImageDigests));
   }
+  readings.host_paths.resize(std::min(readings.host_paths.size(), kMaxHostPaths));
   readings.card_writes.resize(std::min(readings.card_writes.size(), wire::kMaxCardReadings));
   for (wire::CardWrites& card : readings.card_writes) {
     for (std::string* name : {&card.device, &card.writer})

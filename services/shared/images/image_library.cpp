@@ -7,7 +7,9 @@
 #include "platform/linux/layers/layer_conversion.h"
 #include "services/shared/images/image_config.h"
 #include "services/shared/images/image_digests.h"
+#include "services/shared/images/manifest.h"
 #include "services/shared/images/variants.h"
+#include "services/shared/json/lenient.h"
 
 namespace es::images {
 
@@ -24,6 +26,24 @@ IndexEntry entry_of(const PlannedImage& planned) {
   entry.load_count = image.is_copy ? 0 : 1;
   for (const std::string& text : planned.manifests) entry.blobs.push_back(layers::digest_of(text));
   return entry;
+}
+
+// The configuration of a pulled image may name a wrong platform, so its stored index is asked.
+Platform platform_of_copy(const layers::LayerStore& store, const IndexEntry& entry,
+                          const Platform& configured) {
+  Platform platform = configured;
+  for (const std::string& digest : entry.blobs) {
+    const std::string text =
+        is_digest(digest) ? store.blob(digest, kMaxConfigBytes).value_or("") : "";
+    const json::Json index = json::parse_image_document(text).value_or({});
+    for (const json::Json* descriptor : json::objects_member(index, "manifests").value_or({})) {
+      const std::optional<Candidate> listed = read_candidate(*descriptor).value_or(std::nullopt);
+      if (!listed || std::ranges::count(entry.blobs, listed->digest) == 0) continue;
+      platform = platform_by_index(configured, listed->platform);
+      if (platform == configured) return platform;
+    }
+  }
+  return platform;
 }
 
 Error too_many_names() {
@@ -147,6 +167,8 @@ Status ImageLibrary::read_images() {
     image->load_count = entry.load_count;
     image->size_bytes = entry.size_bytes;
     image->platforms = entry.platforms;
+    if (!entry.platforms.empty())
+      image->platform = platform_of_copy(store_, entry, image->platform);
     images_.push_back(std::move(image).value());
     kept.images.push_back(std::move(entry));
   }

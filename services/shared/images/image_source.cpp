@@ -80,6 +80,7 @@ Status follow(ImageSource& source, const std::string& digest, const Platform& no
     return follow(source, candidates[0].digest, node, remote);
   ES_TRY(const Candidate best, best_candidate(candidates, node, "the index"));
   ES_CHECK(follow(source, best.digest, node, remote));
+  remote.planned.image.platform = platform_by_index(remote.planned.image.platform, best.platform);
   remote.planned.image.platforms = platforms_of(candidates);
   return {};
 }

@@ -30,6 +30,8 @@ class ImageSource {
   virtual Result<std::string> config(const std::string& digest) = 0;
   // May be compressed. This object must outlive the result.
   virtual std::unique_ptr<layers::ByteSource> layer(const LayerBlob& blob) = 0;
+  // After a layer with wrong content: returns true if the next layer() gets it in another way.
+  virtual bool fall_back() { return false; }
 
   // The rest is for other nodes, which may still be fetching the image themselves.
   virtual bool is_peer() const { return false; }
@@ -37,8 +39,6 @@ class ImageSource {
   virtual Status await_layer(const LayerBlob&) { return {}; }
   // How many bytes of the last layer() have crossed the network.
   virtual uint64_t received_bytes() const { return 0; }
-  // From now on, layers are fetched whole. Returns true if the last one was not.
-  virtual bool disable_delta() { return false; }
 };
 
 struct RemoteImage {

@@ -278,6 +278,20 @@ void LocalImages::evict_oldest(Reclaim limit, const Done<void>& done,
   remove(std::string(image->id), true, done);
 }
 
+uint64_t LocalImages::removable_bytes(Reclaim limit) const {
+  std::set<const ports::Image*> counted;
+  uint64_t bytes = 0;
+  for (;;) {
+    const ports::Image* const image = next_to_remove(
+        images_, retention_, limit,
+        [&](const ports::Image& one) { return counted.contains(&one) || count_users(one.id) > 0; });
+    if (image == nullptr) return bytes;
+    counted.insert(image);
+    // An image may have its pack and its plain directories.
+    bytes += 2 * static_cast<uint64_t>(image->size_bytes);
+  }
+}
+
 // Follows Docker's rules: removing a name removes only this name if the image has others; removing
 // an id with several names requires `force`.
 void LocalImages::remove(const std::string& reference, bool force,

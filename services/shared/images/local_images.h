@@ -88,6 +88,8 @@ class LocalImages final : public ports::Images {
   // Removes one image that no task uses, and that none of `spared` refers to. Errors: kNotFound if there is none; kIo.
   void evict_oldest(Reclaim limit, const Done<void>& done,
                     const std::vector<std::string>& spared = {});
+  // Returns at least as much as evict_oldest() could free, if it were called until it fails.
+  uint64_t removable_bytes(Reclaim limit) const;
   // Returns true if the leader has said which images it needs, and no load relies on what is stored.
   bool may_collect() const { return !retention_.needed.empty() && loads_.empty(); }
   uint64_t evictions() const { return evictions_; }

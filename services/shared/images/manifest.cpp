@@ -38,6 +38,10 @@ Result<Candidate> best_candidate(const std::vector<Candidate>& candidates, const
   return invalid(owner + " has no image for " + platform_text(node) + shortened(offered, 300));
 }
 
+Platform platform_by_index(const Platform& configured, const Platform& listed) {
+  return listed.architecture.empty() || runs(listed, configured) ? configured : listed;
+}
+
 std::vector<Platform> platforms_of(const std::vector<Candidate>& candidates) {
   constexpr size_t kMaxPlatforms = 64;
   std::vector<Platform> platforms;

@@ -25,6 +25,10 @@ Result<std::optional<Candidate>> read_candidate(const json::Json& descriptor);
 Result<Candidate> best_candidate(const std::vector<Candidate>& candidates, const Platform& node,
                                  const std::string& owner);
 
+// Returns the platform of an image that an index lists for `listed`. Older tools write the builder's
+// processor into the configuration of an image for another one, so the index decides.
+Platform platform_by_index(const Platform& configured, const Platform& listed);
+
 // Returns the distinct platforms of the candidates; none if there are more than a service can have.
 std::vector<Platform> platforms_of(const std::vector<Candidate>& candidates);
 

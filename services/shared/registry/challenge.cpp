@@ -30,14 +30,23 @@ std::string take_value(std::string_view& text) {
   return std::string(trimmed(value));
 }
 
-Result<std::string> fetch_token(WebClient& client, WebRequest request) {
+// A token without `expires_in` lasts a minute, by the specification. The margin is for the way to the server.
+Duration lifetime_of_token(const json::Json& response) {
+  const json::Json& stated = json::member(response, "expires_in");
+  const uint64_t lifetime_s = stated.is_number_unsigned() ? stated.get<uint64_t>() : 60;
+  return milliseconds(900) * static_cast<int64_t>(std::min<uint64_t>(lifetime_s, 86'400));
+}
+
+Result<Authorization> fetch_token(WebClient& client, WebRequest request) {
+  const Instant asked_at = os::steady_now();
   ES_TRY(const auto download, client.send(std::move(request)));
   if (!download->is_ok()) return error_from_response(download->status(), *download->next());
   ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenResponseBytes));
   const json::Json response = json::parse_image_document(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
     const std::string token = json::text_member(response, name).value_or("");
-    if (!token.empty()) return "Bearer " + token;
+    if (!token.empty())
+      return Authorization{"Bearer " + token, asked_at + lifetime_of_token(response)};
   }
   return invalid("the registry's token server sent no token");
 }
@@ -55,12 +64,12 @@ Challenge Challenge::parse(std::string_view header) {
   return challenge;
 }
 
-Result<std::string> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
-                                      const RegistryLogin& login, const std::string& scope) {
+Result<Authorization> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
+                                        const RegistryLogin& login, const std::string& scope) {
   const std::string basic =
       login.user.empty() ? "" : "Basic " + base64(login.user + ":" + login.password);
-  if (challenge.scheme != "bearer") return basic;
-  if (!login.registry_token.empty()) return "Bearer " + login.registry_token;
+  if (challenge.scheme != "bearer") return Authorization{basic};
+  if (!login.registry_token.empty()) return Authorization{"Bearer " + login.registry_token};
   ES_TRY(Url realm, registry.resolve(challenge.parameters["realm"]));
   if (registry.is_secure && !realm.is_secure)
     return invalid("the registry's token server, " + realm.origin() + ", is not encrypted");

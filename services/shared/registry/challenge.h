@@ -18,10 +18,15 @@ struct Challenge {
   static Challenge parse(std::string_view header);
 };
 
-// Returns the value for the header Authorization. `scope`: "repository:library/busybox:pull", or
+struct Authorization {
+  std::string value;            // for the header
+  Instant expires_at = kNever;  // by os::steady_now(), and a little early
+};
+
+// `scope`: "repository:library/busybox:pull", or
 // empty. Errors: kUnauthorized, kInvalid; those of the client.
-Result<std::string> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
-                                      const RegistryLogin& login, const std::string& scope);
+Result<Authorization> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
+                                        const RegistryLogin& login, const std::string& scope);
 
 // Converts a response that is not 2xx to an error: kUnauthorized (401, 403), kNotFound (404),
 // kUnavailable (408, 429, 5xx: worth a retry), or else kInvalid.

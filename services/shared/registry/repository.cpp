@@ -1,10 +1,10 @@
 #include "services/shared/registry/repository.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/backoff.h"
 #include "core/base/text.h"
-#include "services/shared/registry/challenge.h"
 
 namespace es::registry {
 
@@ -19,6 +19,12 @@ constexpr Backoff kRetryBackoff{milliseconds(250), seconds(64)};
 constexpr int kMaxRetries = 9;
 // Retries of the first request to a server. Few (1.75 s in all), because a user may be waiting.
 constexpr int kMaxResolveRetries = 3;
+// A server that says when to come back is awaited for this long in all. It is below the limit of a lookup.
+constexpr Duration kMaxResolveWait = seconds(25);
+constexpr Duration kMaxRetryAfter = minutes(2);  // for each retry of a download
+// After this many retries at a mirror, the registry is asked.
+constexpr int kMaxMirrorRetries = 2;
+constexpr const char* kHubHost = "registry-1.docker.io";
 
 bool is_transient(const Error& error) {
   return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
@@ -36,13 +42,33 @@ class Repository::ResumingDownload final : public layers::ByteSource {
     Backoff backoff = kRetryBackoff;
     for (int failures = 0;; ++failures) {
       auto chunk = try_next();
-      if (chunk.ok() || !is_transient(chunk.error()) || failures == kMaxRetries) return chunk;
+      if (chunk.ok()) return chunk;
       download_.reset();
-      ES_CHECK(repository_.cancellation_.sleep(backoff.next()));
+      const Duration asked = repository_.client_.retry_after();
+      const bool may_retry =
+          is_transient(chunk.error()) && failures < kMaxRetries && asked <= kMaxRetryAfter;
+      if (repository_.is_mirror_ && (!may_retry || failures == kMaxMirrorRetries)) {
+        if (auto direct = next_from_registry(); direct.ok()) return direct;
+      }
+      if (!may_retry) return chunk;
+      ES_CHECK(repository_.cancellation_.sleep(std::max(backoff.next(), asked)));
     }
   }
 
  private:
+  // Many sites reach only their mirror, so that keeps its turn if the registry fails, too.
+  Result<std::string_view> next_from_registry() {
+    const Url mirror = repository_.server_;
+    repository_.fall_back();
+    auto chunk = try_next();
+    if (chunk.ok()) return chunk;
+    download_.reset();
+    repository_.server_ = mirror;
+    repository_.is_mirror_ = true;
+    repository_.authorization_ = {};
+    return chunk;
+  }
+
   Result<std::string_view> try_next() {
     uint64_t repeated_bytes = 0;  // by a server that ignores Range
     if (!download_) {
@@ -80,37 +106,70 @@ Repository::Repository(images::RemoteName name, RegistryLogin login, const Setti
       cancellation_(cancellation),
       client_(settings, cancellation) {}
 
-// A token expires after some minutes, so each request may need a new one.
-Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint64_t offset) {
-  WebRequest request{server_, {kAcceptHeader}, authorization_};
-  request.url.target += (server_.target.ends_with('/') ? "v2/" : "/v2/") + path;
-  if (offset > 0) request.headers.push_back("Range: bytes=" + std::to_string(offset) + "-");
+bool Repository::fall_back() {
+  if (!std::exchange(is_mirror_, false)) return false;
+  server_ = Url::parse(std::string("https://") + kHubHost).value();
+  authorization_ = {};
+  return true;
+}
+
+// Some registries refuse an old token with any status, and send a challenge only to a request without one.
+Result<std::unique_ptr<Download>> Repository::send_authorized(WebRequest request) {
+  const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
+  request.authorize = [&](const Url& other, const std::string& header) -> Result<std::string> {
+    Challenge challenge = Challenge::parse(header);
+    const std::string named = challenge.parameters["scope"];  // It may have another name there.
+    ES_TRY(Authorization anonymous, authorization_for(client_, other, std::move(challenge), {},
+                                                      named.empty() ? scope : named));
+    return std::move(anonymous.value);
+  };
+  if (os::steady_now() >= authorization_.expires_at) authorization_ = {};
+  request.authorization = authorization_.value;
   ES_TRY(auto download, client_.send(request));
   has_responded_ = true;
   if (on_response_) on_response_();
-  if (download->status() == 401) {
-    const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
-    ES_TRY(authorization_, authorization_for(client_, server_,
-                                             Challenge::parse(download->header("WWW-Authenticate")),
-                                             is_mirror_ ? RegistryLogin() : login_, scope));
-    request.authorization = authorization_;
+  const int status = download->status();
+  const bool has_challenge = status == 401 && !download->header("WWW-Authenticate").empty();
+  if (!request.authorization.empty() && status / 100 == 4 && status != 429 && !has_challenge) {
+    authorization_ = {};
+    request.authorization.clear();
     ES_TRY(download, client_.send(request));
   }
+  if (download->status() != 401) return download;
+  ES_TRY(authorization_,
+         authorization_for(client_, server_, Challenge::parse(download->header("WWW-Authenticate")),
+                           is_mirror_ ? RegistryLogin() : login_, scope));
+  request.authorization = authorization_.value;
+  return client_.send(request);
+}
+
+Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint64_t offset) {
+  WebRequest request{server_, {kAcceptHeader}};
+  request.url.target += (server_.target.ends_with('/') ? "v2/" : "/v2/") + path;
+  if (offset > 0) request.headers.push_back("Range: bytes=" + std::to_string(offset) + "-");
+  ES_TRY(auto download, send_authorized(std::move(request)));
   if (download->is_ok()) return download;
-  return error_from_response(download->status(), *download->next());
+  Error error = error_from_response(download->status(), *download->next());
+  // A refused layer is no fault of the image, so the finished ones must stay for the next attempt.
+  if (error.code == Errc::kInvalid && path.find("/blobs/") != path.npos)
+    error.code = Errc::kUnauthorized;
+  return error;
 }
 
 Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const std::string& path) {
   server_ = server;
-  authorization_.clear();
+  authorization_ = {};
   Backoff backoff = kRetryBackoff;
-  for (int failures = 0;; ++failures) {
+  const Instant deadline = os::steady_now() + kMaxResolveWait;
+  for (int failures = 0;;) {
     has_responded_ = false;
     auto download = get(path, 0);
-    if (download.ok() || !has_responded_ || !is_transient(download.error()) ||
-        failures == kMaxResolveRetries)
+    if (download.ok() || !has_responded_ || !is_transient(download.error())) return download;
+    const Duration asked = client_.retry_after();
+    if (is_mirror_ && asked.ns > 0) return download;  // The registry may have time now.
+    if (asked.ns > 0 ? os::steady_now() + asked > deadline : failures++ == kMaxResolveRetries)
       return download;
-    ES_CHECK(cancellation_.sleep(backoff.next()));
+    ES_CHECK(cancellation_.sleep(asked.ns > 0 ? asked : backoff.next()));
   }
 }
 
@@ -121,7 +180,7 @@ Result<std::unique_ptr<Download>> Repository::get_from_any_server(const std::str
     if (auto download = get_from(mirror, path); download.ok()) return download;
   }
   is_mirror_ = false;
-  const std::string host = is_hub ? "registry-1.docker.io" : name_.registry;
+  const std::string host = is_hub ? kHubHost : name_.registry;
   ES_TRY(const Url secure, Url::parse("https://" + host));
   ES_TRY(const Url plain, Url::parse("http://" + host));
   auto download = get_from(secure, path);

@@ -9,7 +9,7 @@
 #include "core/ports/image_distribution.h"
 #include "services/shared/images/image_source.h"
 #include "services/shared/images/reference.h"
-#include "services/shared/registry/web_client.h"
+#include "services/shared/registry/challenge.h"
 
 namespace es::registry {
 
@@ -37,6 +37,8 @@ class Repository final : public images::ImageSource {
   Result<std::string> manifest(const std::string& digest) override;
   Result<std::string> config(const std::string& digest) override;
   std::unique_ptr<layers::ByteSource> layer(const images::LayerBlob& blob) override;
+  // Turns from a mirror to the registry itself.
+  bool fall_back() override;
 
  private:
   class ResumingDownload;
@@ -46,6 +48,7 @@ class Repository final : public images::ImageSource {
   Result<std::unique_ptr<Download>> get_from_any_server(const std::string& path);
   Result<std::unique_ptr<Download>> get_from(const Url& server, const std::string& path);
   Result<std::unique_ptr<Download>> get(const std::string& path, uint64_t offset);
+  Result<std::unique_ptr<Download>> send_authorized(WebRequest request);
   Result<std::string> document(const std::string& path);
 
   images::RemoteName name_;
@@ -57,7 +60,7 @@ class Repository final : public images::ImageSource {
   bool is_mirror_ = false;  // gets no login
   bool has_responded_ = false;
   std::function<void()> on_response_;
-  std::string authorization_;
+  Authorization authorization_;
   std::string resolved_manifest_;  // or index; fetched by resolve()
 };
 

@@ -2,6 +2,7 @@
 // WebClient: applies a node's settings to requests, and follows redirects. It does not leave these
 // to libcurl, because each host has its own certificates, proxy and permission for plain HTTP.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +21,9 @@ struct WebRequest {
   std::string authorization = {};
   std::string form = {};  // the body of a POST; empty: GET
   bool is_put = false;    // `form` is the body of a PUT; only for send_once()
+  // Returns the authorization for another origin to which a redirect has led, and which has sent this
+  // challenge. It must use no login, because the challenge could name any server to receive it.
+  std::function<Result<std::string>(const Url&, const std::string& challenge)> authorize = {};
 };
 
 class WebClient {
@@ -35,12 +39,16 @@ class WebClient {
   // The same, but a redirect is returned like any other response.
   Result<std::unique_ptr<Download>> send_once(const WebRequest& request);
 
+  // What the last response has asked for with Retry-After; 0 if it has not.
+  Duration retry_after() const { return retry_after_; }
+
  private:
   http_client::Endpoint endpoint_of(const Url& url) const;
 
   const Settings& settings_;
   const os::Cancellation& cancellation_;
   http_client::ConnectionPool connections_;
+  Duration retry_after_;
 };
 
 }  // namespace es::registry

@@ -240,7 +240,9 @@ void check_stack(const Overview& overview, const StackOverview& stack, std::vect
   else if (!stack.cause.empty() &&
            (stack.phase == ReleasePhase::kPulling || stack.phase == ReleasePhase::kUpdating))
     found.warn("release-waiting", release + " waits: " + stack.cause,
-               "edgeswarm stack ps --no-trunc {}");
+               stack.is_first ? "edgeswarm stack ps --no-trunc {}"
+                              : "edgeswarm stack ps --no-trunc " + stack.name +
+                                    ", or give up: edgeswarm stack rollback {}");
 }
 
 void check_alert(const AlertOverview& alert, std::vector<Problem>& all) {

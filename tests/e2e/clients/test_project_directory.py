@@ -77,8 +77,8 @@ def test_build_that_was_taken_back(lab):
         for name in ("web", "migrate"):
             board.es("image", "load", "-q", "-i", lab.image(f"b-{name}:latest", config=json.dumps({"Env": [f"BUILD={build}"]})))
 
-    def deploy(mail, step=1):
-        services = {"web": BUILT | {"depends_on": {"migrate": {"condition": "service_completed_successfully"}}},
+    def deploy(mail, step=1, **settings):
+        services = {"web": BUILT | {"depends_on": {"migrate": {"condition": "service_completed_successfully"}}, **settings},
                     "migrate": BUILT | {"command": f"true {step}"}, "mail": IDLE | {"environment": {"N": mail}}}
         return board.es("stack", "deploy", cwd=write(lab, "b", services), timeout=120)
 
@@ -92,7 +92,9 @@ def test_build_that_was_taken_back(lab):
         said = deploy(mail)
         assert said.count("was taken back") == 2 and "Using image b-web" not in said, said
     assert running() == "good"
-    deploy(6, step=2)
+    deploy(6, deploy={"update_config": {"delay": "1s"}, "placement": {"constraints": ["node.role==manager"]}})
+    assert running() == "good", "settings of the site cannot repair a build"
+    assert "again, which was taken back" in deploy(6, step=2)
     assert running() == "bad", "an edit of its step tries it again"
     board.es("stack", "rollback", "b")
     deploy(6)

@@ -5,6 +5,7 @@ import os
 import ssl
 import subprocess
 import threading
+import time
 import unittest.mock
 
 import pytest
@@ -202,6 +203,70 @@ def test_token(lab):
     assert [headers["Authorization"] for _, headers in lab.storage.requests] == [None, None]
 
 
+def challenge(registry):
+    return {"WWW-Authenticate": f'Bearer realm="http://{registry.address}/token",service="lab"'}
+
+
+@pytest.mark.parametrize("lifetime_s", [0, 3600])
+def test_old_token(lab, lifetime_s):
+    """A token is not used after `expires_in`, and one that is refused without a challenge is replaced."""
+    valid, refused = [], []
+
+    def once_only(request):
+        if request.path.startswith("/token?"):
+            valid.append("Bearer " + os.urandom(8).hex())
+            return request.respond(200, to_json({"token": valid[-1][7:], "expires_in": lifetime_s}))
+        if request.headers["Authorization"] is None:
+            return request.respond(401, headers=challenge(lab.fake))
+        if request.headers["Authorization"] in valid:
+            return valid.clear()
+        refused.append(request.path)
+        return request.respond(400)
+    lab.fake.script = once_only
+    lab["m1"].es("pull", lab.fake.add(f"old{lifetime_s}", random_layer(10)))
+    assert len(refused) == (2 if lifetime_s else 0)
+
+
+def test_finished_layers_stay(lab):
+    first, second = random_layer(1000), random_layer(1000)
+    image = lab.fake.add("refused", first, second)
+    lab.fake.script = lambda request: request.content == second[0] and request.respond(400)
+    expect_no_pull(lab, "status 400", image)
+    lab.fake.reset()
+    lab["m1"].es("pull", image)
+    assert not lab.fake.requests_for(first[0])
+
+
+def test_moved_registry(lab):
+    """A name that redirects to another registry works, and no login follows the redirect."""
+    def wants_token(request):
+        if request.path.startswith("/token?"):
+            return request.respond(200, to_json({"token": "anybody"}))
+        return request.headers["Authorization"] != "Bearer anybody" and request.respond(401, headers=challenge(lab.storage))
+    lab.storage.reset()
+    lab.storage.script, lab.storage.contents = wants_token, lab.fake.contents
+    lab.fake.script = lambda request: (request.respond(307, headers={"Location": f"http://{lab.storage.address}{request.path}"})
+                                       if request.headers["Authorization"] else request.respond(401, headers={"WWW-Authenticate": "Basic"}))
+    login = base64.urlsafe_b64encode(to_json({"username": "a", "password": "b"})).decode()
+    _, response = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("moved", random_layer(10)),
+                                    headers={"X-Registry-Auth": login})
+    seen = {headers["Authorization"] for _, headers in lab.storage.requests}
+    lab.storage.reset()
+    assert "Downloaded newer image" in response and seen == {None, "Bearer anybody"}
+
+
+def test_retry_after(lab):
+    times = []
+
+    def busy(request):
+        if "/manifests/" in request.path:
+            times.append(time.monotonic())
+            return len(times) == 1 and request.respond(429, headers={"Retry-After": 3})
+    lab.fake.script = busy
+    lab["m1"].es("pull", lab.fake.add("busy", random_layer(10)))
+    assert len(times) == 2 and times[1] - times[0] >= 3
+
+
 def test_resume(lab):
     """A download continues after a broken link and a busy server."""
     stored, _ = layer = random_layer(500_000)
@@ -312,3 +377,25 @@ def test_full_disk(lab, source):
     image = "big" if source == "peer" else lab.fake.add("big", random_layer(67 << 20))
     error = output_of(manager.es, "--constraint", f"node.hostname==full-{source}", image, "true")[-1]
     assert error.startswith("cannot store image ") and "the disk is almost full" in error, error
+
+
+def test_image_that_cannot_fit(lab):
+    """Its layer is never downloaded, and the registry is asked again only when there is more room."""
+    manager, board = lab["m1"], lab.board("tight", "--insecure-registry", lab.fake.address)
+    board.stop_daemon()
+    board.machine.run("mount", "-t", "tmpfs", "-o", "size=70m", "tmpfs", board.data_dir)
+    board.start_daemon()
+    board.es("join", manager.es("join-token", "-q", "worker"))
+    stored, _ = layer = random_layer(67 << 20)
+    service = manager.es("service", "create", "-d", "--restart-delay", "1s", "--constraint", "node.hostname==tight",
+                         lab.fake.add("tight", layer))
+
+    def errors():
+        return [task["Status"]["Err"] for task in manager.tasks(service) if task["Status"]["State"] == "rejected"]
+    assert "are missing" in wait_for("the first attempt", errors)[0]
+    lab.fake.requests.clear()
+    wait_for("two more", lambda: len(errors()) >= 3)
+    assert not lab.fake.requests
+    board.machine.run("mount", "-o", "remount,size=200m", board.data_dir)
+    wait_for("the download", lambda: lab.fake.requests_for(stored), 60)
+    manager.es("service", "rm", service)

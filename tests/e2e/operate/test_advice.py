@@ -79,6 +79,7 @@ def test_release_that_waits(lab):
     assert deploy(lab, "w", "sleep 1d").returncode == 0
     deploy(lab, "w", "sleep 2d", "--detach", deploy={"placement": {"constraints": ["node.labels.disk==ssd"]}})
     follow_advice(lab["m1"], "release-waiting", "w", shows="constraints not satisfied")
+    follow_advice(lab["m1"], "release-waiting", "w", choice=1)
 
 
 def test_failed_version_with_data(lab):

@@ -44,8 +44,8 @@ def watch_moves(lab, target):
 
 @pytest.mark.parametrize("name, how", [("w1", "power_off"), ("w2", "shut_down")])
 def test_share_returns(lab, name, how):
-    """After the delay, tasks move back one at a time, and no other task restarts."""
-    before = start_web(lab, REPLICAS)
+    """After the delay, the tasks of a start-first service move back one at a time, and no other task restarts."""
+    before = start_web(lab, REPLICAS, "--update-order", "start-first")
     getattr(lab[name], how)()
     wait_for_responders(lab["m1"], REPLICAS, lambda found: name not in shares(found))
     began = time.monotonic()

@@ -8,6 +8,7 @@
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/routes/loaded_images.h"
 #include "services/daemon/api/routes/registries.h"
+#include "services/daemon/api/views.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/lenient.h"
 
@@ -83,7 +84,7 @@ std::optional<FormerImage> find_known_digest(const Call& call, const std::string
 }
 
 // Returns true if the service works without a digest, because its registry did not answer at the time.
-// A digest would restart it, perhaps with a newer program.
+// A lookup could give it a newer program, so it gets the digest of the build that it runs.
 bool runs_without_digest(const Call& call, const Service& service, const std::string& image) {
   const state::Tables& tables = *call.cluster.tables();
   if (service.spec.task->container.image != image || find_own_image(call, image)) return false;
@@ -94,6 +95,7 @@ bool runs_without_digest(const Call& call, const Service& service, const std::st
 
 struct ImageLookup {
   std::vector<Json*> specs;
+  std::map<std::string, PinRule> pin_rules;  // For its services, if the lookup fails.
   bool has_known_digest = false;  // The services keep it if the registry does not answer.
 };
 
@@ -138,10 +140,12 @@ Status choose_image(const Call& call, const std::string& stack, schema::StackObj
     set_image(one.spec, deployed, service->spec.task->placement.platforms);
   else
     set_image(one.spec, wanted);
+  if (request.resolve == kNever) inputs.pin_rules[one.name] = PinRule::kNoPin;
   if (request.resolve == kNever || request.resolve == kLoaded) return {};
   const bool pulls = pulls_always || request.resolve == kAlways;
   if (has_digest && wanted == deployed && !pulls) return {};
   if (service && !pulls && runs_without_digest(call, *service, wanted)) {
+    inputs.pin_rules[one.name] = PinRule::kIfAlike;
     choices.kept.insert(image);
     return {};
   }
@@ -154,6 +158,8 @@ Status choose_image(const Call& call, const std::string& stack, schema::StackObj
   }
   ImageLookup& lookup = choices.lookups[wanted];
   lookup.specs.push_back(&one.spec);
+  const bool runs = service && runs_without_digest(call, *service, wanted);
+  lookup.pin_rules[one.name] = runs ? PinRule::kIfAlike : PinRule::kFirstTask;
   if (known) lookup.has_known_digest = true;
   return {};
 }
@@ -166,6 +172,7 @@ Status use_lookup(const std::string& image, const ImageLookup& lookup,
     if (lookup.has_known_digest && inputs.request.resolve == schema::ResolveImage::kAlways)
       return precondition("cannot look for a newer " + image + ": " + error.message +
                           "; without --pull, the present image stays");
+    inputs.pin_rules.insert(lookup.pin_rules.begin(), lookup.pin_rules.end());
     const bool lacks_route = error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
     inputs.response.warnings.push_back("cannot look up " + image +
                                        (lookup.has_known_digest
@@ -214,8 +221,12 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
   }
   if (!choices.kept.empty() && !inputs->request.is_dry_run)
     inputs->response.lines.push_back(kept_images_line(choices.kept));
+  const bool needs_readings = has_new_volume || (has_mounts && inputs->request.is_dry_run) ||
+                              std::ranges::any_of(inputs->pin_rules, [](const auto& one) {
+                                return one.second == PinRule::kIfAlike;
+                              });
   const auto outcome = std::make_shared<Status>();
-  const auto left = std::make_shared<size_t>(choices.lookups.size() + 1 + has_new_volume);
+  const auto left = std::make_shared<size_t>(choices.lookups.size() + 1 + needs_readings);
   const auto finish_one = [call, inputs, done, outcome, left] {
     if (--*left == 0) outcome->ok() ? done(inputs) : call->fail(outcome->error());
   };
@@ -235,17 +246,16 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
               finish_one();
             });
   }
-  if (has_new_volume) {
-    call->cluster.collect_readings(
-        true, seconds(2), [call, inputs, finish_one](Result<wire::ReadingsByNode> others) {
-          wire::ReadingsByNode all = std::move(others).value_or({});
-          all[call->membership.status().node] = call->host.readings(true);
-          for (const auto& [node, readings] : all) {
-            for (const std::string& name : readings.docker_volumes)
-              inputs->docker_volumes.emplace(name, node);
-          }
-          finish_one();
-        });
+  if (needs_readings) {
+    collect_all_readings(*call, [inputs, has_new_volume, finish_one](wire::ReadingsByNode all) {
+      for (const auto& [node, readings] : all) {
+        for (const std::string& name : readings.docker_volumes) {
+          if (has_new_volume) inputs->docker_volumes.emplace(name, node);
+        }
+      }
+      inputs->readings = std::move(all);
+      finish_one();
+    });
   }
   if (!has_mounts || call->storage.volumes() == nullptr) return finish_one();
   call->storage.volumes()->list([inputs, finish_one](Result<std::vector<Volume>> volumes) {

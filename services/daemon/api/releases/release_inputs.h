@@ -14,7 +14,9 @@ struct ReleaseInputs {
   // By the name of the service: the loaded image that it is offered.
   std::map<std::string, OfferedBuild> builds;
   Labels origin_lines;  // By the name of a loaded image: the line that says when it was loaded.
-  std::set<std::string> spread;  // the services with schema::kSpreadsMember
+  std::set<std::string> spread;              // the services with schema::kSpreadsMember
+  std::map<std::string, PinRule> pin_rules;  // By the name of a service that gets no digest.
+  wire::ReadingsByNode readings;  // Only if the plan needs the nodes' volumes, paths or builds.
 };
 
 // Chooses and resolves the images, and lists the volumes. Then calls `done`, unless it has responded

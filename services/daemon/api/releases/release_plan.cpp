@@ -7,6 +7,7 @@
 #include "core/model/feature_level.h"
 #include "core/model/static_address.h"
 #include "core/orchestrator/commands/warnings.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/scheduler/forecast.h"
 #include "core/state/constraint.h"
@@ -437,12 +438,27 @@ class ReleasePlanner {
     ServicePlan& plan = release.plans.emplace_back();
     plan.is_spread =
         inputs_.spread.contains(one.name) && draft_.cluster()->feature_level >= kAllDataLevel;
+    plan.pin_rule = pin_rule_for(one, existing.get());
     if (spec.update && sets("/UpdateConfig/FailureAction"))
       plan.failure_action = spec.update->failure_action;
     if (spec.rollback && sets("/RollbackConfig/Order")) plan.rollback_order = spec.rollback->order;
     plan_.release.locations[spec.name] = one.location;
     release.services.push_back(std::move(spec));
     return {};
+  }
+
+  // Warns if the replicas of a service without a digest differ, because it then gets none.
+  PinRule pin_rule_for(const schema::StackObject& one, const Service* existing) {
+    const auto rule = inputs_.pin_rules.find(one.name);
+    if (rule == inputs_.pin_rules.end() || draft_.cluster()->feature_level < kSlotVersionLevel)
+      return PinRule::kUnset;
+    if (rule->second != PinRule::kIfAlike || existing == nullptr) return rule->second;
+    const auto build = orchestrator::find_running_build(draft_, *existing, inputs_.readings);
+    if (build && !build->pin.others.empty())
+      plan_.response.warnings.push_back(
+          one.location + "the replicas of service " + one.name + " run different builds of " +
+          build->pin.image + ", so it is not pinned; --pull gives all of them the newest");
+    return rule->second;
   }
 
   // Withholds builds, and says which loaded images the services get. A forgotten load shows there.
@@ -501,7 +517,7 @@ class ReleasePlanner {
   const Call& call_;
   const ReleaseInputs& inputs_;
   state::Draft draft_;
-  const state::Liveness liveness_ = liveness_of(call_.cluster);
+  const state::Liveness liveness_ = liveness_of(call_.cluster, inputs_.readings);
   Prng prng_{0x7e57};  // for IDs that are never stored
   ReleasePlan plan_;
 };

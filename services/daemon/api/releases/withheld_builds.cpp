@@ -20,6 +20,36 @@ ServiceSpec with_image_of(ServiceSpec spec, const ServiceSpec& running) {
   return spec;
 }
 
+// None of these settings can repair a build, so an edit of them does not ask for one.
+ServiceSpec without_site_settings(ServiceSpec spec) {
+  spec.mode = {};
+  spec.update = spec.rollback = {};
+  spec.labels.erase(kMirrorLabel);
+  spec.labels.erase(kFailoverLabel);
+  TaskSpec& task = spec.task.own();
+  task.placement = {};
+  for (Mount& mount : task.container.mounts) {
+    mount.volume.labels.erase(kMirrorLabel);
+    mount.volume.labels.erase(kFailoverLabel);
+  }
+  return spec;
+}
+
+bool is_edited(const ServiceSpec& spec, const ServiceSpec& before) {
+  return !is_same_version(without_site_settings(spec), without_site_settings(before));
+}
+
+bool is_edited_since(const ServiceSpec& spec, const ReleaseRef& release) {
+  return !release || std::ranges::all_of(release->services, [&](const ServiceSpec& before) {
+    return before.name != spec.name || is_edited(spec, before);
+  });
+}
+
+std::string name_of_build(const OfferedBuild& build) {
+  return "the build " + std::string(cut_at(build.digest, ':').second.substr(0, 12)) + " of " +
+         build.name;
+}
+
 // Returns true if the last release has offered this build, nobody has loaded it since, and the
 // service has ended up with another one.
 bool was_taken_back(const StackRelease& last, const OfferedBuild& build, const Service& service) {
@@ -65,20 +95,24 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
   std::map<std::string, OfferedBuild> offered;
   std::map<std::string, ServiceSpec> withheld;
   std::set<std::string> changed;
+  std::set<std::string> rejected;  // Their build was taken back, however often it was loaded since.
   for (const ServiceSpec& spec : release.services) {
     const auto build = inputs.builds.find(spec.name);
     const bool has_build = build != inputs.builds.end();
     if (has_build) offered[build->second.name] = build->second;
     const state::Ref<Service> service = draft.service_by_name(spec.name);
+    if (service && has_build && !earlier.empty() &&
+        ImagePin::parse(spec.task->container.image).digest == build->second.digest &&
+        was_taken_back(*earlier.back(), {build->second.name, build->second.digest}, *service))
+      rejected.insert(spec.name);
     // A pin comes from --build, --send-images or a bundle, which all ask for the image.
     if (service && has_build && !earlier.empty() && !release.origin.bundle &&
         !inputs.request.pins.contains(build->second.name) &&
         was_taken_back(*earlier.back(), build->second, *service)) {
       ServiceSpec kept = with_image_of(spec, service->spec);
-      if (!is_same_version(kept, service->spec)) changed.insert(spec.name);
+      if (is_edited(kept, service->spec)) changed.insert(spec.name);
       withheld.emplace(spec.name, std::move(kept));
-    } else if (!service || !is_same_version(spec, service->spec) || !good ||
-               !has_version(*good, spec)) {
+    } else if (!service || is_edited(spec, service->spec) || is_edited_since(spec, good)) {
       changed.insert(spec.name);
     }
   }
@@ -87,12 +121,16 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
   std::vector<std::string> lines;
   for (ServiceSpec& spec : release.services) {
     const auto kept = withheld.find(spec.name);
-    if (kept == withheld.end() || changed.contains(spec.name)) continue;
+    if (kept == withheld.end() || changed.contains(spec.name)) {
+      if (rejected.contains(spec.name))
+        lines.push_back("Service " + spec.name + " gets " +
+                        name_of_build(inputs.builds.at(spec.name)) +
+                        " again, which was taken back");
+      continue;
+    }
     spec = kept->second;
-    const OfferedBuild& build = inputs.builds.at(spec.name);
-    lines.push_back("Service " + spec.name + " keeps its running image, because the build " +
-                    std::string(cut_at(build.digest, ':').second.substr(0, 12)) + " of " +
-                    build.name +
+    lines.push_back("Service " + spec.name + " keeps its running image, because " +
+                    name_of_build(inputs.builds.at(spec.name)) +
                     " was taken back; to try it again, use --build, load it, or edit the service");
   }
   return lines;

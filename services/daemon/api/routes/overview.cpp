@@ -172,9 +172,11 @@ void show_readings(const CallPtr& call) {
       }));
 }
 
-void show_losses(const CallPtr& call) {
+void reply_losses(const CallPtr& call, const wire::ReadingsByNode& readings) {
+  if (call->cluster.tables() == nullptr)
+    return call->fail(unavailable("this node is no longer a manager"));
   const state::Draft draft(*call->cluster.tables());
-  const state::Liveness liveness = liveness_of(call->cluster);
+  const state::Liveness liveness = liveness_of(call->cluster, readings);
   std::vector<schema::BoardLoss> losses;
   for (const state::Ref<Node>& node : draft.nodes()) {
     if (liveness.of(node->id) == NodeState::kDown) continue;
@@ -183,6 +185,14 @@ void show_losses(const CallPtr& call) {
                       std::move(loss.with_anonymous_volumes)});
   }
   call->reply(json::write(losses));
+}
+
+void show_losses(const CallPtr& call) {
+  const bool needs_paths =
+      std::ranges::any_of(call->cluster.tables()->rows<Service>(),
+                          [](const auto& row) { return has_bind_sources(*row.second->spec.task); });
+  if (!needs_paths) return reply_losses(call, {});
+  collect_all_readings(*call, [call](const auto& readings) { reply_losses(call, readings); });
 }
 
 // A service that fails or waits without a dependency has the same cause as that one.
