@@ -163,6 +163,8 @@ Instant Agent::tick(Instant now, WallTime wall) {
         (local.container == ContainerPhase::kNone && !local.is_restored))
       controller_.reconcile(wall, local);
   }
+  for (auto& [id, local] : controller_.tasks().assigned)
+    next = earlier(next, controller_.supervise_address(now, local));
   controller_.supervise_guests();
   update_endpoints();
 

@@ -60,6 +60,8 @@ class Agent {
   void restore_files(std::vector<StoredFile> records) { files_.restore(std::move(records)); }
 
   void set_description(NodeDescription node) { node_ = std::move(node); }
+  // Call tick() after a change.
+  void set_floating(const FloatingView& view) { controller_.set_floating(view); }
   DiskFault disk_fault() const { return node_.board.disk_fault; }
 
   // Takes all volumes of this node, except those that end with their tasks.

@@ -27,6 +27,7 @@ struct MountImage {
   std::string image;
   RegistryLogin login;
   std::vector<FileImage> file_images = {};  // UnmountImage removes their mounts, too
+  ports::LayerForm form = ports::LayerForm::kAny;
 };
 // The task no longer needs its image. MountImage still has a result, but does not wait for the
 // pull.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/agent/address_wait.h"
 #include "core/agent/preparation_message.h"
 #include "core/base/fields.h"
 #include "core/base/time.h"
@@ -114,6 +115,7 @@ struct LocalTask {
 
   PreparationMessage preparation = {};
   TaskDevices devices = {};
+  AddressWait address = {};
   NetworkOwner network_owner = {};  // of its last container; only for a guest
 
   // Call this when `status` is a new observation.

@@ -57,9 +57,10 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
       if (is_interrupted(local.status)) local.status.message = "restarting";
       update_status(wall, local, TaskState::kPreparing, "preparing");
       save(local);
-      effects_.push_back(MountImage{local.task.id, local.task.spec->container.image,
-                                    local.task.spec->container.login,
-                                    file_images_of(local.task.spec->container)});
+      effects_.push_back(MountImage{
+          local.task.id, local.task.spec->container.image, local.task.spec->container.login,
+          file_images_of(local.task.spec->container),
+          local.task.is_unpacked ? ports::LayerForm::kUnpacked : ports::LayerForm::kAny});
       break;
     case ContainerPhase::kPrepared:
       if (!is_desired_to_work(local.task) || shutdown_ != ShutdownPhase::kNone) break;
@@ -80,6 +81,7 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
                               : *local.task.waits_for;
   std::optional<std::string> message;
   volumes_.add_kept_volumes(local);
+  local.address.is_waiting = false;
   if (wait.empty() || local.ignores_dependencies) wait = wait_for_network_owner(tasks_, local.task);
   if (!wait.empty())
     message = wait.message();
@@ -87,8 +89,10 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
     wait = {WaitKind::kData};
   else if ((message = wait_for_devices(devices_, tasks_, local)))
     wait = {WaitKind::kDevice};
-  else
+  else if (!waits_for_address(floating_, local))
     return start(wall, local);
+  local.address.is_waiting = !message;
+  if (!message) message = "waiting for the floating address";
   update_status(wall, local, local.status.state, std::move(*message));
   local.status.wait = std::move(wait);
 }
@@ -166,6 +170,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
     return;
   }
   local.container = ContainerPhase::kStarting;
+  local.address = {.ip_at_start = floating_.held_ip};
   // The check would say nothing about an earlier container of the task.
   config->checks_data = local.task.checks_data && !is_interrupted(local.status) &&
                         local.status.restarts.local_count == 0;
@@ -349,7 +354,8 @@ void TaskController::on_exited(WallTime wall, LocalTask& local,
   if (interrupt_for_shutdown(wall, local)) return;
   // A job that has ended by itself has a result of its own.
   const bool has_result = is_restart || (is_of_job(local.task) && !was_stopped);
-  if (!has_result && follow_network_owner(wall, local)) return;
+  if (!has_result && (follow_network_owner(wall, local) || restart_for_address(wall, local)))
+    return;
   record_exit(wall, local, exit, was_stopped, is_restart);
   local.eviction_reason = {};
   save(local);
@@ -369,6 +375,24 @@ bool TaskController::follow_network_owner(WallTime wall, LocalTask& local) {
     prepare_restart(local, "restarting a task", reason);
     interrupt(wall, local, "restarting");
   }
+  local.eviction_reason = {};
+  save(local);
+  return true;
+}
+
+Instant TaskController::supervise_address(Instant now, LocalTask& local) {
+  if (shutdown_ == ShutdownPhase::kNone && has_missed_address(floating_, local)) {
+    local.address.is_restarting = true;
+    stop_container(local);
+  }
+  return limit_address_wait(now, floating_, local);
+}
+
+// Returns true if supervise_address() has ended the container. That is no failure of the task.
+bool TaskController::restart_for_address(WallTime wall, LocalTask& local) {
+  if (!local.address.is_restarting || !wants_to_run(local.task)) return false;
+  prepare_restart(local, "restarting a task", "the floating address has come after its start");
+  interrupt(wall, local, "restarting");
   local.eviction_reason = {};
   save(local);
   return true;

@@ -48,6 +48,7 @@ class TaskController {
   // While the node is offline, it decides by itself what a leader would decide.
   void set_offline(bool is_offline) { is_offline_ = is_offline; }
   bool is_offline() const { return is_offline_; }
+  void set_floating(const FloatingView& view) { floating_ = view; }
   // ShutdownPhase::kStopping stops all containers without ending their tasks.
   void set_shutdown(ShutdownPhase phase);
   ShutdownPhase shutdown() const { return shutdown_; }
@@ -71,6 +72,9 @@ class TaskController {
   // Replaces the task's container if its devices have returned or changed. That needs no leader, and is no
   // failure of the task (docs/internals/design/tasks.md#devices). Returns when to call it again.
   Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
+  // Limits the task's wait for the floating address, and replaces its container if that has come too late.
+  // Call it after reconcile(). Returns when to call both again.
+  Instant supervise_address(Instant now, LocalTask& local);
   // Stops the guests that have lost their owner, and the owners that have waited for their guests.
   // Call it after each change of a container.
   void supervise_guests();
@@ -94,6 +98,7 @@ class TaskController {
   void stop_container(LocalTask& local);
   void stop_after_guests(TaskId id);
   bool follow_network_owner(WallTime wall, LocalTask& local);
+  bool restart_for_address(WallTime wall, LocalTask& local);
   void stop_unclaimed(const std::set<TaskId>& except);
   bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
@@ -110,6 +115,7 @@ class TaskController {
   std::map<TaskId, Prepared> prepared_;  // root file systems of tasks that wait to start
   std::set<TaskId> stopping_owners_;     // they get their stop signal when their guests have ended
   HealthChecks health_;
+  FloatingView floating_;
   bool is_offline_ = false;
   ShutdownPhase shutdown_ = ShutdownPhase::kNone;
 };

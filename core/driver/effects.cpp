@@ -166,7 +166,7 @@ void Driver::prepare(agent::MountImage wanted, agent::Prepared prepared) {
     auto image = ensured.ok() ? agent::find_usable_image(ports_.images, reference, platform)
                               : Result<ports::Image>(ensured.error());
     if (!image.ok()) return handle(node::TaskPrepared{task, std::move(image).error()});
-    ports_.images.mount(is_root ? task : file_image_mount(task, index), image->id,
+    ports_.images.mount(is_root ? task : file_image_mount(task, index), image->id, wanted.form,
                         [=, this, config = image->config](Result<std::string> path) {
                           if (!*alive) return;
                           if (!path.ok())

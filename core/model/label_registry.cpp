@@ -20,6 +20,7 @@
 #include "core/model/reschedule_policy.h"
 #include "core/model/stack.h"
 #include "core/model/static_address.h"
+#include "core/model/task.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
 #include "core/model/volume_mirror.h"
@@ -101,6 +102,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
     {kInPlaceLabel, LabelPlace::kService},
+    {kUnpackedLabel, LabelPlace::kService, check_true, since(13)},
     {kAddressesLabel, LabelPlace::kService, check_address_list},
     {kFollowLabel, LabelPlace::kService, check_true, since(12)},
 

@@ -204,6 +204,9 @@ constexpr auto enum_names(Connectivity) {
                     EnumName{kReconnected, "reconnected"}, EnumName{kFenced, "fenced"}};
 }
 
+// With this label, the tasks of a service get the layers of their images as plain directories.
+constexpr const char* kUnpackedLabel = "edgeswarm.image.unpacked";
+
 struct Task {
   TaskId id;
   Meta meta;
@@ -246,6 +249,7 @@ struct Task {
   bool is_held = false;
   // Only in assignments: its service has one replica, so no other task may write to its shared storage.
   bool is_only_replica = false;
+  bool is_unpacked = false;  // Its service had kUnpackedLabel when the task was created.
   // The task runs its slot's earlier version, because no node takes one with this `spec_version`.
   std::optional<Version> stands_in_for = {};
 
@@ -271,6 +275,7 @@ struct Task {
       field(30, "Followed", &Task::is_followed, since(12)),
       field(31, "Held", &Task::is_held, since(13)),
       field(32, "OnlyReplica", &Task::is_only_replica, since(13)),
+      field(33, "Unpacked", &Task::is_unpacked, since(13)),
       field(35, "StandsInFor", &Task::stands_in_for, since(13)));
   bool operator==(const Task&) const = default;
 };

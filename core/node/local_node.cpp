@@ -29,6 +29,8 @@ Instant LocalNode::run_to_completion(Step& step) {
     return kNever;
   }
   const PeerIdentity self{membership().cluster, membership().node, membership().role};
+  const agent::FloatingView floating = election_.view();
+  agent_.set_floating(floating);
   do {
     while (!step.to_self.empty() && !left_) {
       const Message message = std::move(step.to_self.front());
@@ -53,6 +55,9 @@ Instant LocalNode::run_to_completion(Step& step) {
   } while (!step.to_self.empty());
   election_.configure(step, membership().cluster, membership().floating_address);
   if (election_.is_configured()) election_.advance(step, holder_priority(), followed_service());
+  // The agent starts a task only in the step after the one that has assigned the address.
+  if (election_.view().held_ip != floating.held_ip && !followed_service().id.empty())
+    agent_deadline = step.now + milliseconds(1);
   disk_.advance(step);
   return agent_deadline;
 }
@@ -78,7 +83,8 @@ FollowedService LocalNode::followed_service() const {
   FollowedService found;
   for (const auto& [id, local] : agent_.tasks()) {
     if (!local.task.is_followed || is_terminal(local.status.state)) continue;
-    if (agent::owns_process(local.container) && is_serving(local.status))
+    if ((agent::owns_process(local.container) && is_serving(local.status)) ||
+        agent::claims_address(local))
       return {local.task.service_id, true};
     found.id = local.task.service_id;
   }

@@ -31,6 +31,9 @@ struct ImageConfig {
   Labels labels;
 };
 
+// How the layers of a root file system lie on the disk.
+enum class LayerForm : uint8_t { kAny, kUnpacked };
+
 struct Image {
   std::string id;                 // "sha256:…" of its configuration
   std::vector<std::string> tags;  // "busybox:latest"
@@ -64,7 +67,7 @@ class Images {
   virtual std::optional<Image> find(const std::string& reference) const = 0;
   // Creates a writable root file system for the task. `done` gets its absolute path, on the loop's
   // thread.
-  virtual void mount(TaskId task, const std::string& image_id,
+  virtual void mount(TaskId task, const std::string& image_id, LayerForm form,
                      std::function<void(Result<std::string>)> done) = 0;
   // Also removes the mounts of the task's file images; see file_image_mount().
   virtual void unmount(TaskId task) = 0;

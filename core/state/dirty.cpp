@@ -22,6 +22,7 @@ bool is_dirty(const Service& service, const Task& task, const Node* node) {
   const Shared<TaskSpec>& wanted = service.spec.task;
   if (service.spec_version == task.spec_version) return false;
   if (!std::ranges::equal(host_ports_of(service.spec), task.host_ports, has_port)) return true;
+  if (service.spec.labels.contains(kUnpackedLabel) && !task.is_unpacked) return true;
   if (wanted == task.spec) return false;
   TaskSpec adapted = *task.spec;
   // A task that has its image does not need a new login.

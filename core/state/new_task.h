@@ -15,6 +15,7 @@ inline Task new_task_of(const Service& service, TaskId id, WallTime wall) {
   task.service_id = service.id;
   task.service_name = service.spec.name;
   task.host_ports = host_ports_of(service.spec);
+  task.is_unpacked = service.spec.labels.contains(kUnpackedLabel);
   task.status.timestamp = wall;
   task.status.state = TaskState::kPending;
   task.status.message = "pending task scheduling";

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "core/model/floating_address.h"
 #include "core/model/static_address.h"
 #include "core/state/affinity.h"
 
@@ -26,6 +27,10 @@ bool is_prefetch(const Service& service, const Task& old, const Task& successor)
 
 bool starts_first(const Draft& draft, const Service& service) {
   if (shares_network(draft, service.spec)) return false;
+  // The new task would wait for the floating address, which the old one keeps.
+  if (service.spec.labels.contains(kFollowLabel) &&
+      is_attached_to(*service.spec.task, kHostNetwork))
+    return false;
   // The order of a rollback must not give a static address two senders.
   if (service.spec.labels.contains(kAddressesLabel) && may_send_from_static_address(service.spec))
     return false;

@@ -1,5 +1,5 @@
 // The UDP server of each drawn service: datagrams PORT DEVICE_ADDRESS DEVICE_PORT. It answers each datagram with
-// its size, except "later". SIGUSR1 makes it greet the device, and SIGUSR2 send news to whoever has said "later".
+// its size, except "later", and "full", whose answer fills a frame. SIGUSR1 makes it greet the device, and SIGUSR2 send news to whoever has said "later".
 #include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
@@ -36,7 +36,10 @@ int main(int argc, char** argv) {
       observer = peer;
       continue;
     }
-    snprintf(text, sizeof text, "%ld", size);
+    if (strcmp(text, "full") == 0)
+      memset(text, 'x', 1472);
+    else
+      snprintf(text, sizeof text, "%ld", size);
     send_text(text, &peer);
   }
 }

@@ -62,6 +62,8 @@ def seen_by_program(side, name, container, services, targets):
     owner = network_owner(name, services)
     static_address = f"{STATIC_PREFIX}{SERVICES.index(owner)}"
     addresses = answer.pop("addresses").split()
+    if "network_mode" in services[name]:
+        del answer["default source"]
     if "fixed" in services[owner].get("networks", ()):
         yield "interface address", "static address" if static_address in addresses else "own address"
         addresses.append(static_address)

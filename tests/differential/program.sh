@@ -50,6 +50,8 @@ look() {
   echo "hostname=$(hostname)"
   echo "namespace=$(readlink /proc/self/ns/net)"
   echo "addresses=$(ip -o -4 address | awk -F '[ /]+' '{ printf "%s ", $4 }')"
+  source=$(ip route get 203.0.113.9 | sed -n 's/.* src \([^ ]*\).*/\1/p')
+  echo "default source=$(hostname -i | grep -qw "${source:-$(hostname -i)}" && echo 'that of the host name' || echo another)"
   echo "interface MTU=$(cat /sys/class/net/eth0/mtu)"
   echo "interface broadcast=$(ip -o -4 address show dev eth0 | awk '{ print $5 == "brd" ? "set" : "none" }' | sort -u | xargs)"
   echo "open files=$(awk '/open files/ { print $4, $5 }' /proc/self/limits)"

@@ -10,6 +10,7 @@ from .projects import INTERNET_CLIENT, SERVICES
 DEVICE_PORT = 7500  # The number of the service is added, as in program.sh.
 FULL_DATAGRAM_BYTES = 1472
 IP_MTU_DISCOVER, IP_PMTUDISC_PROBE = 10, 3  # The datagram is never fragmented, whatever an earlier one has met.
+IP_RECVFRAGSIZE = 25  # A datagram that came in fragments gets a control message.
 FLOW_TIMEOUT = "net.netfilter.nf_conntrack_udp_timeout"
 
 
@@ -28,6 +29,16 @@ def arrives(peer, size):
         while peer.recv(99) != b"%d" % size:
             pass
         return "arrives"
+    return "is lost"
+
+
+def full_answer(peer):
+    peer.setsockopt(socket.IPPROTO_IP, IP_RECVFRAGSIZE, 1)
+    with contextlib.suppress(OSError):
+        peer.send(b"full")
+        while len((received := peer.recvmsg(2000, 99))[0]) != FULL_DATAGRAM_BYTES:
+            pass
+        return "comes in fragments" if received[1] else "comes whole"
     return "is lost"
 
 
@@ -58,4 +69,5 @@ def seen_by_udp_peers(side, name, container, service):
     with open_socket(container.board, 0) as client:
         client.connect(target)
         yield "datagram that fills a frame", arrives(client, FULL_DATAGRAM_BYTES)
+        yield "answer that fills a frame", full_answer(client)
     yield "source of a late datagram", source_of_news(side, container, target)

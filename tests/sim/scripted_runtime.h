@@ -217,7 +217,7 @@ class ScriptedImages final : public ports::Images {
 
   std::vector<ports::Image> list() const override { return {}; }
   std::optional<ports::Image> find(const std::string& reference) const override;
-  void mount(TaskId task, const std::string& image_id,
+  void mount(TaskId task, const std::string& image_id, ports::LayerForm,
              std::function<void(Result<std::string>)> done) override {
     runtime_.prepare(task, image_id, std::move(done));
   }

@@ -124,6 +124,7 @@ set(qemu FIRST USES emulators TIMEOUT 4800 NEEDS tools.qemu build.aarch64)
 
 set(tier release.boards)
 es_test(qemu.smoke.aarch64 ${qemu} COMMAND ${dev} qemu smoke aarch64)
+es_test(qemu.large_pages ${qemu} COMMAND ${dev} qemu large_pages)
 es_test(qemu.smoke.armv7 ${qemu} build.armv7 COMMAND ${dev} qemu smoke armv7)
 foreach(name units power_cuts cluster)
   es_test(qemu.${name} ${qemu} build.armv7 COMMAND ${dev} qemu ${name})

@@ -4,6 +4,7 @@
 # first three tests run on both processors, unless you name one.
 #
 #   smoke        one board runs a task: limits, a lack of memory, a killed daemon (default)
+#   large_pages  the same on aarch64, with pages of 16 KiB as on a Raspberry Pi 5
 #   power_cuts   one board loses its power in the middle of writes, and boots in 1970
 #   units        the unit tests that depend on the kernel or the processor
 #   cluster      three boards with both processors: joining, networks, the leader's power cut, new addresses
@@ -30,7 +31,7 @@ source toolchains/dev/debian.bash
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
 test=${1:-smoke}
 shift || true
-[[ -f tests/qemu/test_$test.py || -f tests/qemu/in_guest/test_$test.py ]] || die "unknown test '$test'; see ./dev qemu --help"
+[[ $test == large_pages || -f tests/qemu/test_$test.py || -f tests/qemu/in_guest/test_$test.py ]] || die "unknown test '$test'; see ./dev qemu --help"
 architectures=(arm64 armhf)
 case ${1:-} in
   aarch64) architectures=(arm64); set -- -k "$@" ;;
@@ -58,6 +59,13 @@ case $test in
     units=()
     [[ $test != units ]] || mapfile -t units < <(grep -o '^unit_\w*' tests/qemu/units.list)
     for architecture in "${architectures[@]}"; do prepare_guests "$architecture" "${units[@]}"; done
+    ;;
+  large_pages) # The processor of a Pi 3 has no such pages.
+    prepare_guests arm64
+    ES_SYSTEM_aarch64=$(debian_system "$board_suite" arm64 linux-image-arm64-16k base-files busybox-static tiny-initramfs)
+    export ES_QEMU_CPU=cortex-a76
+    test=smoke
+    set -- -k aarch64 "$@"
     ;;
   power_cuts) # each board gets an image with the other's busybox
     prepare_guests arm64

@@ -128,6 +128,7 @@ void AddressElection::on_announcement(Step& step, uint64_t mac, const HolderRank
   if (holder_.mac != mac || !holder_.is_within(step.now, kHolderTimeout))
     holder_heard_since_ = step.now;
   holder_ = {mac, other.ip, step.now};
+  if (other.standing.has_task) claimed_elsewhere_at_ = step.now;
   answered_since_ = kNever;
   if (!is_assigned() || foreign_.mac == mac) foreign_ = {};
   if (is_holder()) return on_second_holder(step.now, other);
@@ -192,7 +193,7 @@ void AddressElection::advance(Step& step, HolderPriority priority,
                               const FollowedService& followed) {
   if (link_.own_ip == 0) return;
   release_if_expired(step);
-  set_standing(step.now, {priority, followed.serves});
+  set_standing(step.now, {priority, followed.claims});
   followed_ = followed.id;
   update_source(step);
   if (step.now < deadline_) return;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "core/agent/address_wait.h"
 #include "core/model/floating_address.h"
 #include "core/node/membership/own_standing.h"
 #include "core/node/step.h"
@@ -28,8 +29,8 @@ constexpr Duration kHolderTimeout = milliseconds(2'300);
 
 // This node's part of the service that the address follows.
 struct FollowedService {
-  ServiceId id = {};  // empty: the node has no task of it
-  bool serves = false;
+  ServiceId id = {};    // empty: the node has no task of it
+  bool claims = false;  // A task serves, or needs the address for its start.
 };
 
 class AddressElection {
@@ -49,6 +50,9 @@ class AddressElection {
   // True while clients may send their packets for the address to this node.
   bool carries_traffic() const { return is_assigned() || state_ == State::kDraining; }
   FloatingStatus status(Instant now) const;
+  agent::FloatingView view() const {
+    return {is_configured(), is_holder() ? address_.ip : 0, claimed_elsewhere_at_};
+  }
 
  private:
   enum class State : uint8_t {
@@ -113,6 +117,7 @@ class AddressElection {
   Instant gateway_heard_at_ = kNever;
   Claim holder_;
   Instant holder_heard_since_;  // without a gap, and without a change of the holder
+  Instant claimed_elsewhere_at_ = kNever;
   Claim foreign_;
   Instant outranks_holder_since_ = kNever;
   Instant answered_since_ = kNever;  // probes get replies, but no node announces the address

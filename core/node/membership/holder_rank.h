@@ -20,7 +20,7 @@ enum class HolderPriority : uint8_t {
 // A node takes the address from a holder with a lower standing, never from an equal one.
 struct HolderStanding {
   HolderPriority priority = HolderPriority::kLeaving;
-  bool has_task = false;  // A task of the service that the address follows serves on the node.
+  bool has_task = false;  // A task of the service that the address follows claims it for the node.
 
   auto operator<=>(const HolderStanding&) const = default;
 };

@@ -161,26 +161,40 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
   return rules;
 }
 
-// A program may listen only at the address of its host name, which is the first one of its task. Only the
-// task's own node is sure to have a route to that. UDP keeps the ingress address, because most of its
-// servers reply from there, whichever address was asked.
-uint32_t Balancer::tcp_address_of(const wire::Endpoint& task, const NetworkAddress& ingress) const {
-  return task.node == self_ ? task.addresses.front().address : ingress.address;
+void Balancer::set_default_source(TaskId task, uint32_t address) {
+  if (address != 0)
+    default_sources_[task] = address;
+  else if (default_sources_.erase(task) == 0)
+    return;
+  if (const wire::Endpoint* const known = names_.task(task)) changed_.insert(known->service);
 }
 
-// Leads the TCP connections that other nodes pass on to tcp_address_of().
+// A program may listen only at the address of its host name, which is the first one of its task. Only the
+// task's own node is sure to have a route to that. Most UDP servers reply from their default source,
+// whichever address was asked.
+uint32_t Balancer::address_of(const wire::Endpoint& task, const NetworkAddress& ingress,
+                              PortProtocol protocol) const {
+  const auto source = default_sources_.find(task.id);
+  const bool replies_from_ingress = protocol != PortProtocol::kTcp &&
+                                    source != default_sources_.end() &&
+                                    source->second == ingress.address;
+  return task.node != self_ || replies_from_ingress ? ingress.address
+                                                    : task.addresses.front().address;
+}
+
+// Leads the connections that other nodes pass on to address_of().
 void Balancer::add_own_ingress_addresses(const wire::ServiceEntry& service,
                                          ServiceRules& rules) const {
-  if (std::ranges::count(service.ports, PortProtocol::kTcp, &PublishedPort::protocol) == 0) return;
+  if (service.ports.empty()) return;
   for (const wire::Endpoint* task : names_.tasks_of(service.id)) {
     const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
     if (ingress == task->addresses.end()) continue;
-    const uint32_t address = tcp_address_of(*task, *ingress);
+    const uint32_t address = address_of(*task, *ingress, PortProtocol::kTcp);
     if (address == ingress->address) continue;
     Frontend& frontend = rules.frontends.emplace_back();
     frontend.chain = "to-" + ipv4_text(ingress->address);
     frontend.vip = ingress->address;
-    frontend.is_tcp_only = true;
+    frontend.is_tcp_only = address_of(*task, *ingress, PortProtocol::kUdp) != address;
     frontend.backends = {{address, 0, false, address}};
   }
 }
@@ -196,10 +210,9 @@ std::vector<Balancer::Target> Balancer::targets_of(const wire::ServiceEntry& ser
       for (const PublishedPort& port : service.ports)
         targets.emplace(address, PortKey(port.protocol, port.target));
     }
-    for (const PublishedPort& port : service.ports) {
-      if (port.protocol == PortProtocol::kTcp)
-        targets.emplace(tcp_address_of(*task, *ingress), PortKey(port.protocol, port.target));
-    }
+    for (const PublishedPort& port : service.ports)
+      targets.emplace(address_of(*task, *ingress, port.protocol),
+                      PortKey(port.protocol, port.target));
   }
   return {targets.begin(), targets.end()};
 }
@@ -247,7 +260,7 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
     if (ingress == task->addresses.end()) continue;
     frontend.add(*ingress, static_cast<uint16_t>(port.target));
     uint32_t& ipv4_address = frontend.backends.back().ipv4_address;
-    if (port.protocol == PortProtocol::kTcp) ipv4_address = tcp_address_of(*task, *ingress);
+    ipv4_address = address_of(*task, *ingress, port.protocol);
     for (const NetworkAddress& own : task->addresses) {
       rules.hairpins.emplace_back(own.address, ingress->address);
       rules.hairpins.emplace_back(own.address, ipv4_address);
@@ -265,7 +278,7 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
     for (const Backend& backend : frontend.backends) {
       if (!frontend.accepts_udp()) break;
       if (now != after.frontends.end() && std::ranges::count(now->backends, backend) > 0) continue;
-      stale_.backends.insert(backend.address);
+      stale_.backends.insert({backend.address, backend.ipv4_address});
       // A peer that goes on sending to the static address would never reach the next task.
       if (frontend.is_static_source) stale_.static_sources.insert(frontend.vip);
     }

@@ -72,6 +72,10 @@ class Balancer {
   std::vector<std::string> take_newly_refused_ports();
   void retry();
 
+  // Sets the address from which an adopted task sends; 0 forgets it. A task keeps the routes that its
+  // daemon has given it, and those of feature level 12 name its ingress address.
+  void set_default_source(TaskId task, uint32_t address);
+
   // The reverse of a published port. Its rules are the firewall's.
   void set_floating_source(FloatingSource source) { floating_ = std::move(source); }
   const FloatingSource& floating_source() const { return floating_; }
@@ -127,7 +131,8 @@ class Balancer {
   void add_port(const PublishedPort& port, ServiceId service,
                 const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void add_own_ingress_addresses(const wire::ServiceEntry& service, ServiceRules& rules) const;
-  uint32_t tcp_address_of(const wire::Endpoint& task, const NetworkAddress& ingress) const;
+  uint32_t address_of(const wire::Endpoint& task, const NetworkAddress& ingress,
+                      PortProtocol protocol) const;
   std::vector<Target> targets_of(const wire::ServiceEntry& service) const;
   void release_ports(ServiceId id);
   void remove_old(const ServiceRules& before, const ServiceRules& after,
@@ -144,6 +149,7 @@ class Balancer {
   const dns::NameTable& names_;
   NodeId self_;
   FloatingSource floating_;
+  std::map<TaskId, uint32_t> default_sources_;
   ReservedPorts reserved_;
   std::set<ServiceId> changed_;
   ConntrackFilter stale_;

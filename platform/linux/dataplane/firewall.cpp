@@ -74,6 +74,12 @@ struct Table {
                          [this](const IpRange& range) { return range.first.family == family; });
     return matching;
   }
+  // A task's route to its clients has the MTU of the LAN, so their segments must be told to fit the tunnel.
+  void add_mss_clamp(const Chain& chain, nft::Rule& rule) const {
+    constexpr uint16_t kHeadersBytes = 40;  // of IPv4 and TCP
+    if (family == Family::kIpv4)
+      chain.add(rule.tcp_mss_clamp(static_cast<uint16_t>(rules.tunnel_mtu - kHeadersBytes)));
+  }
   std::span<const StaticSource> static_sources() const {
     if (family != Family::kIpv4) return {};
     return rules.static_sources;
@@ -106,6 +112,7 @@ void add_forward(const Table& table) {
     nft::Rule reset = chain.rule().iifname(kProbeDevice).l4proto(IPPROTO_TCP).sport(kProbePort);
     chain.add(reset.saddr_set(table.rules.tunnel_address));
   }
+  table.add_mss_clamp(chain, chain.rule().oifname(plain_tunnel));
   // Most packets end here, before the rules of each network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
     chain.add(chain.rule().oifname(device).ct_state_established().accept());
@@ -177,6 +184,7 @@ void add_output(const Table& table) {
   const Chain chain = table.add_chain("output", {"filter", nft::Hook::kOutput, kFilterPriority});
   for (const IpRange& range : table.of_family(table.rules.ingress)) {
     chain.add(chain.rule().daddr(range).ct_mark_any(kPublishedMark).counter_name(kTunnelCounter));
+    table.add_mss_clamp(chain, chain.rule().daddr(range));
     nft::Rule stale = chain.rule().ct_mark_any(kResetMark).ct_direction_original();
     chain.add(stale.daddr(range).l4proto(IPPROTO_TCP).reject());
   }
@@ -237,6 +245,23 @@ void add_dnat(const Table& table) {
   from_node.add(from_node.rule().daddr(loopback).vmap_local_dport(kLocalhostPortMap));
   for (const IpRange& address : table.local_static_addresses())
     from_node.add(from_node.rule().daddr(address).vmap_daddr(kVipMap));
+}
+
+// Lets the node split a task's datagram that turns out to need the tunnel. Linux forbids that by default, so
+// the first large answer to each client of another node would be lost.
+void add_fragmentation(const Table& table) {
+  if (table.family != Family::kIpv4 || table.rules.nodes.empty()) return;
+  const Chain chain =
+      table.add_chain("large_datagrams", {"filter", nft::Hook::kPreRouting, kDstNatPriority + 10});
+  const auto large = [&] {
+    return chain.rule()
+        .length_above(table.rules.tunnel_mtu)
+        .l4proto(IPPROTO_UDP)
+        .iifname(kTaskDevicePrefix);
+  };
+  chain.add(large().ct_mark_any(kReturnMark).allow_fragments());
+  for (const IpRange& range : table.of_family(table.rules.ingress))
+    chain.add(large().daddr(range).allow_fragments());
 }
 
 // Marks connections from other nodes, so that their replies return through the same node.
@@ -301,6 +326,16 @@ void add_floating_snat(const Table& table, const Chain& chain) {
   }
 }
 
+// A task may reach a published UDP port of a neighbour from another of their networks than the neighbour's
+// first. The reply would then come from the wrong address, so such a client appears as the gateway.
+void add_gateway_snat(const Table& table, const Chain& chain) {
+  if (table.family != Family::kIpv4) return;
+  for (const IpRange& range : table.of_family(table.rules.networks)) {
+    nft::Rule rule = chain.rule().l4proto(IPPROTO_UDP).ct_mark_any(kPublishedMark).saddr(range);
+    chain.add(rule.daddr_not(range).oifname(kTaskDevicePrefix).snat(IpAddress(kTaskGateway)));
+  }
+}
+
 void add_static_snat(const Table& table, const Chain& chain) {
   for (const StaticSource& source : table.static_sources()) {
     const Subnet own{source.own.address, 32};
@@ -335,6 +370,7 @@ void add_snat(const Table& table) {
   add_keep_source(table, chain);
   // The replies must come back through this node.
   chain.add(chain.rule().oifname(kOverlayDevice).ct_mark_any(kPublishedMark).masquerade());
+  add_gateway_snat(table, chain);
   add_static_snat(table, chain);
   // Hairpin: a task would deliver the reply to itself, so the source becomes the gateway of the
   // same network. The task then also replies from the right one of its addresses.
@@ -389,6 +425,7 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
     add_snat(table);
     add_snat_to_node(table);
     add_return_paths(table);
+    add_fragmentation(table);
   }
   return messages;
 }

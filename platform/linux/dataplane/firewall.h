@@ -42,6 +42,7 @@ struct FirewallSpec {
   std::set<uint32_t> nodes;     // which may send packets of their tasks
   Vtep tunnel;                  // of this node
   uint32_t tunnel_address = 0;  // of this node, in the ingress network
+  uint16_t tunnel_mtu = 1450;
   // The families in which some ports keep the client's address
   // (platform/linux/dataplane/return_path.h).
   std::set<Family> keeps_sources;

@@ -317,6 +317,7 @@ FirewallSpec Overlay::rules() const {
   FirewallSpec rules;
   rules.tunnel = vtep_of(here_);
   rules.tunnel_address = here_.address;
+  rules.tunnel_mtu = static_cast<uint16_t>(mtu_);
   if (!keep_source_services_.empty()) rules.keeps_sources = {Family::kIpv4, Family::kIpv6};
   for (const auto& [id, range] : ranges_) {
     std::set<IpRange> both{range.subnet};

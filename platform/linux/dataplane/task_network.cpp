@@ -1,6 +1,8 @@
 #include "platform/linux/dataplane/task_network.h"
 
 #include <net/if.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -54,6 +56,18 @@ Result<int> index_of(const std::string& device) {
   return index;
 }
 
+// Returns the source of the namespace's default route; 0 if it has none. This sends no packet.
+uint32_t default_source_in(const NetworkNamespace& netns) {
+  constexpr uint32_t kOutside = 0xc0000201;  // 192.0.2.1, which is reserved for examples (RFC 5737)
+  const os::FileHandle socket = netns.open_socket(AF_INET, SOCK_DGRAM);
+  sockaddr_in address{AF_INET, htons(9), {htonl(kOutside)}, {}};
+  socklen_t size = sizeof address;
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  if (connect(socket.get(), generic, size) != 0 || getsockname(socket.get(), generic, &size) != 0)
+    return 0;
+  return ntohl(address.sin_addr.s_addr);
+}
+
 // A node without IPv6 must not send packets there.
 void forget_ipv6(NetworkAddress& one) { one.ipv6_prefix = 0; }
 void forget_ipv6(wire::NetworkRange& range) { range.ipv6_prefix = 0; }
@@ -103,9 +117,11 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
     if (!has_family) continue;
     messages.push_back(add_neighbour(device, gateway, kGatewayMac));
     messages.push_back(add_route(device, gateway));
-    // Published ports lead to the address in the ingress network, and a UDP server replies from the
-    // default source address.
+    // A UDP server replies from the default source, so that is where the published ports lead: to the
+    // address of the host name, and with IPv6 to the one in the ingress network.
+    const bool is_ipv4 = gateway.family == Family::kIpv4;
     std::optional<IpAddress> default_source;
+    if (is_ipv4) default_source = IpAddress(addresses.front().address);
     for (const NetworkAddress& one : addresses) {
       for (const IpAddress& own : addresses_of(one)) {
         if (own.family != gateway.family) continue;
@@ -116,7 +132,7 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
           in_network.prefix_bits = static_cast<uint16_t>(range->second.subnet.prefix_bits);
         messages.push_back(add_address(device, own, range_of(in_network, own.family).prefix_bits));
         if (!is_shared(one)) {
-          default_source = own;
+          if (!is_ipv4) default_source = own;
           continue;
         }
         // Each network knows the task by another address.
@@ -124,11 +140,12 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
                                      overlay_.mtu_of(one.network)));
       }
     }
-    // The client of a published port may be behind the tunnel, so TCP must keep its segments small.
-    messages.push_back(add_default_route(device, gateway, default_source, overlay_.mtu()));
+    // The client of a published port may be behind the tunnel. The firewall makes packets of IPv4 fit
+    // there, but no router may split those of IPv6.
+    messages.push_back(
+        add_default_route(device, gateway, default_source, is_ipv4 ? 0 : overlay_.mtu()));
     // The gateway has published ports, too.
-    if (gateway.family == Family::kIpv4)
-      messages.push_back(add_route(device, gateway, default_source, overlay_.mtu()));
+    if (is_ipv4) messages.push_back(add_route(device, gateway, default_source, overlay_.mtu()));
   }
   ES_CHECK(change_routes(std::move(messages), "cannot set up the network of the task"));
   return redirect_dns_port();
@@ -385,6 +402,7 @@ dns::Upstream TaskNetwork::upstream_of(TaskId task, std::string own_servers) con
 void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
   const auto netns = NetworkNamespace::open(path_of(task));
   if (!netns.ok()) return;
+  balancer_.set_default_source(task, default_source_in(*netns));
   task_routes_.adopt(
       task, device_of(task, is_confined(task) ? kConfinedDevicePrefix : kTaskDevicePrefix));
   if (const Status served = serve_names(task, *netns, std::move(name_socket)); !served.ok())
@@ -398,6 +416,7 @@ void TaskNetwork::remove(TaskId task) {
 
 void TaskNetwork::remove_existing(TaskId task) {
   names_.stop_serving(task);
+  balancer_.set_default_source(task, 0);
   task_routes_.forget(task);
   // The device would live on until the last process of the namespace has ended.
   for (const char* prefix : {kTaskDevicePrefix, kConfinedDevicePrefix}) {

@@ -44,22 +44,27 @@ Status write_object_steps(const LayerStore& store, const std::string& diff_id, i
 
 }  // namespace
 
-Status pack_object_layer(const LayerStore& store, const std::string& diff_id,
-                         const LayerLimits& limits, const os::Cancellation& cancellation) {
-  if (store.has_recipe(diff_id) || !store.has_layer(diff_id)) return {};
+Result<PackedLayer> repack_layer(const LayerStore& store, const std::string& diff_id,
+                                 const LayerLimits& limits, const os::Cancellation& cancellation) {
   ES_TRY(const auto archive, store.layer_archive(diff_id));
   CancellableSource source(*archive, cancellation);
   ES_TRY(auto files, store.begin_layer());
-  Result<PackedLayer> layer = pack_blob(source, store, std::move(files), limits);
-  if (layer.ok() && layer->diff_id != diff_id)
-    layer = corrupt("the layer does not match its digest");
+  ES_TRY(PackedLayer layer, pack_blob(source, store, std::move(files), limits));
+  if (layer.diff_id != diff_id) return corrupt("the layer does not match its digest");
+  ES_CHECK(store.sync());
+  return layer;
+}
+
+Status pack_object_layer(const LayerStore& store, const std::string& diff_id,
+                         const LayerLimits& limits, const os::Cancellation& cancellation) {
+  if (store.has_recipe(diff_id) || !store.has_layer(diff_id)) return {};
+  const Result<PackedLayer> layer = repack_layer(store, diff_id, limits, cancellation);
   if (!layer.ok()) {
     // A damaged header makes the archive invalid. The verdict lets the node fetch the layer again.
     if (layer.error().code == Errc::kCorrupt || layer.error().code == Errc::kInvalid)
       ES_CHECK(store.verify_layer(diff_id, cancellation));
     return layer.error();
   }
-  ES_CHECK(store.sync());
   return store.add_converted_layer(*layer);
 }
 

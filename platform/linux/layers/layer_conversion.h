@@ -8,6 +8,11 @@
 
 namespace es::layers {
 
+// Packs a stored layer anew from its own contents, and syncs the files. The store does not have the result
+// yet. Any thread may call it. Errors: kCorrupt; kPrecondition if it was cancelled; those of pack_blob().
+Result<PackedLayer> repack_layer(const LayerStore& store, const std::string& diff_id,
+                                 const LayerLimits& limits, const os::Cancellation& cancellation);
+
 // Gives a layer of objects a pack, and keeps its old form in use. It does nothing for any other
 // layer. Any thread may call it. Errors: kCorrupt, and the store then counts the layer as damaged;
 // kPrecondition if it was cancelled; those of pack_blob().

@@ -18,7 +18,7 @@ struct LayerLimits {
   // Called when the disk is too full, from any thread. Returns true if it has removed something.
   std::function<bool()> reclaim_space = {};
   // A layer that takes less than this on the disk when it is unpacked gets a plain directory. To
-  // mount its pack would cost 0.6 MB of memory for as long as a task runs.
+  // mount its pack would cost up to 2.1 MB of memory for as long as a task runs.
   uint64_t min_mounted_bytes = 4 << 20;
 };
 

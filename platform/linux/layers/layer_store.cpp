@@ -10,7 +10,6 @@
 #include "core/base/assert.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/random.h"
-#include "platform/linux/layers/layer_directory.h"
 #include "platform/linux/layers/pack_collector.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
@@ -41,11 +40,6 @@ Status remove_except(const std::string& directory,
 std::string diff_id_of_recipe(const std::string& name) {
   const std::string diff_id = std::string(kAlgorithm) + name.substr(0, name.find('.'));
   return name.ends_with(kRecipeSuffix) && is_digest(diff_id) ? diff_id : "";
-}
-
-// Returns a directory of a mounted pack, as the options of an overlay name it.
-std::string lower_path(PackId pack, std::string_view layer) {
-  return "../mnt/" + pack_name(pack) + "/" + std::string(layer);
 }
 
 // Goes on after a damaged block, so that a repair needs to fetch only `damaged_extents`.
@@ -293,63 +287,18 @@ Status LayerStore::verify_layer(const std::string& diff_id,
   return verified;
 }
 
+bool LayerStore::has_only_damaged_tables(const std::string& diff_id) const {
+  if (!has_recipe(diff_id)) return false;
+  const std::lock_guard lock(shared_->mutex);
+  const auto found = shared_->damaged.find(diff_id);
+  return found != shared_->damaged.end() && found->second.empty();
+}
+
 std::set<std::string> LayerStore::damaged_layers() const {
   const std::lock_guard lock(shared_->mutex);
   std::set<std::string> diff_ids;
   for (const auto& [diff_id, extents] : shared_->damaged) diff_ids.insert(diff_id);
   return diff_ids;
-}
-
-bool LayerStore::can_mount_packs() const {
-  // Several layers may be written at once, and each would unmount the test file of another.
-  const std::lock_guard lock(shared_->test_mutex);
-  if (!shared_->can_mount_packs) shared_->can_mount_packs = try_pack_mount(dir_ + "/mnt/test").ok();
-  return shared_->can_mount_packs;
-}
-
-Result<LowerLayers> LayerStore::mount_layers(const std::vector<std::string>& diff_ids) const {
-  LowerLayers lower;
-  lower.lock = object_layers().lock_directories();
-  for (const std::string& diff_id : diff_ids) {
-    if (!os::may_exist(layers_dir() + "/" + layer_name(diff_id))) {
-      ES_TRY(const RecipeSummary layer, layer_summary(diff_id));
-      if (can_mount_packs() && mount_packs(layer, lower).ok()) continue;
-      // An update of the kernel may have taken the modules, or only the tables may be damaged.
-      ES_CHECK(unpack_layer(diff_id));
-    }
-    lower.trees.push_back(layer_name(diff_id));
-    object_layers().add_objects(diff_id, lower);
-  }
-  return lower;
-}
-
-Status LayerStore::mount_packs(const RecipeSummary& layer, LowerLayers& lower) const {
-  for (const auto& [pack, checksum] : layer.packs) {
-    if (lower.mounts.contains(pack)) continue;
-    ES_TRY(PackMount mount,
-           PackMount::mount(packs_dir() + "/" + pack_name(pack), dir_ + "/mnt/" + pack_name(pack)));
-    lower.mounts.emplace(pack, std::move(mount));
-  }
-  lower.trees.push_back(lower_path(layer.pack, kTreeLayer));
-  for (const auto& [pack, checksum] : layer.packs) {
-    if (pack != layer.pack) lower.objects.insert(lower_path(pack, kObjectsLayer));
-  }
-  return {};
-}
-
-Status LayerStore::unpack_layer(const std::string& diff_id) const {
-  if (os::may_exist(layers_dir() + "/" + layer_name(diff_id))) return {};
-  ES_TRY(Recipe recipe, Recipe::open(recipe_path(diff_id)));
-  ES_TRY(const auto archive, layer_archive(diff_id));
-  TarReader tar(*archive);
-  LayerTree tree(dir_ + "/temporary");
-  const LayerLimits limits;
-  ES_CHECK(tree.read(tar, limits, [](const TarEntry&, uint32_t) { return Status(); }));
-  NewLayer files;
-  files.directory = dir_ + "/temporary/" + layer_name(diff_id);
-  ES_CHECK(write_layer_directory(tree, recipe, packs_dir(), files.directory, limits));
-  ES_CHECK(sync());
-  return os::rename_durably(files.directory, layers_dir() + "/" + layer_name(diff_id));
 }
 
 std::string LayerStore::recipe_path(std::string_view diff_id) const {

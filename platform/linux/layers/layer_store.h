@@ -73,15 +73,19 @@ class LayerStore {
   // damaged until it is replaced, or verified again. Errors: kCorrupt if it is damaged; kNotFound,
   // kIo, kPrecondition if it was cancelled.
   Status verify_layer(const std::string& diff_id, const os::Cancellation& cancellation) const;
+  // True if the layer was found damaged, but none of its contents was.
+  bool has_only_damaged_tables(const std::string& diff_id) const;
   // Does not access the disk.
   std::set<std::string> damaged_layers() const;
 
   // True once the kernel has mounted a test file. Until then, each call tries it.
   bool can_mount_packs() const;
   // Prepares the layers of an image, lowest first, for Overlay::mount(). If the kernel does not mount
-  // the packs of a layer, this writes its plain directory, which takes long. Call it from one thread
+  // the packs of a layer, this writes its plain directory, which takes long. It does the same for the
+  // smallest layers if the board would have more than `max_mounts` packs mounted. Call it from one thread
   // at a time. Errors: kNotFound, kCorrupt, kLimit, kIo.
-  Result<LowerLayers> mount_layers(const std::vector<std::string>& diff_ids) const;
+  Result<LowerLayers> mount_layers(const std::vector<std::string>& diff_ids,
+                                   size_t max_mounts = affordable_pack_mounts()) const;
   // Writes the plain directory of a layer, unless it has one. Errors: as for mount_layers().
   Status unpack_layer(const std::string& diff_id) const;
 
@@ -104,7 +108,9 @@ class LayerStore {
   explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
   std::string blob_path(std::string_view digest) const;
   std::string recipe_path(std::string_view diff_id) const;
-  Status mount_packs(const RecipeSummary& layer, LowerLayers& lower) const;
+  static std::string lower_path(PackId pack, std::string_view layer);
+  void limit_mounts(const std::vector<std::string>& diff_ids, size_t max_mounts) const;
+  Status mount_packs(const std::string& diff_id, LowerLayers& lower) const;
   Status make_pack_directories() const;
   bool has_only_objects(std::string_view diff_id) const;
   Status verify_digest(const std::string& diff_id, const os::Cancellation& cancellation) const;

@@ -371,11 +371,10 @@ SquashfsTables TableWriter::write(uint64_t position) {
   const uint64_t directories_at = directories_.write(tables, position);
   const uint64_t fragments_at = fragments_.write_with_index(tables, position);
   const uint64_t ids_at = ids_.write_with_index(tables, position);
-  uint64_t xattrs_at = kNoTable;
-  if (xattr_count_ > 0) {
-    const std::string header = le64(xattrs_.write(tables, position)) + le32(xattr_count_) + le32(0);
-    xattrs_at = xattr_ids_.write_with_index(tables, position, header);
-  }
+  // Without this table, listxattr(2) fails for every file. So it gets an entry that no inode uses.
+  if (xattr_count_ == 0) add_xattrs({}, {{"trusted.unused", ""}});
+  const std::string header = le64(xattrs_.write(tables, position)) + le32(xattr_count_) + le32(0);
+  const uint64_t xattrs_at = xattr_ids_.write_with_index(tables, position, header);
   const uint64_t end = position + tables.size_bytes;
   tables.add(memory_.copy(std::string(static_cast<size_t>(-end % kDeviceBlockBytes), '\0')));
   // It has no time, no flags, the version 4.0, and no table for exports.

@@ -54,6 +54,30 @@ void check_site_mirrors(Report& report, const schema::Overview& overview) {
       count == 0 ? "no service has a volume that can have one" : "each volume has a mirror");
 }
 
+// An image whose allocator is built for pages of 4 KiB crashes on a Raspberry Pi 5, and so only after the failover.
+void check_site_page_sizes(Report& report, const schema::Overview& overview) {
+  const auto page_kib = [&](NodeId id) {
+    const auto node = std::ranges::find(overview.nodes, id, &schema::NodeOverview::id);
+    return node == overview.nodes.end() ? 0 : node->board.page_bytes / 1'024;
+  };
+  for (const schema::VolumeOverview& volume : overview.volumes) {
+    if (volume.state != CopyState::kBound || !volume.is_failover_armed) continue;
+    const int64_t here = page_kib(volume.node_id);
+    for (const schema::MirrorOverview& mirror : volume.mirrors) {
+      const int64_t there = page_kib(mirror.node_id);
+      if (here == 0 || there == 0 || here == there) continue;
+      report.add_note(
+          "mirrors",
+          "volume " + volume.name + " fails over from " + volume.node + ", with pages of " +
+              std::to_string(here) + " KiB, to " + mirror.node + ", with pages of " +
+              std::to_string(there) +
+              " KiB. Some images crash with pages of 16 KiB, so try "
+              "its service on both boards, or add `kernel=kernel8.img` to config.txt of the "
+              "Raspberry Pi 5");
+    }
+  }
+}
+
 void check_site_backup(Report& report, const schema::Overview& overview) {
   const std::optional<schema::BackupOverview>& backup = overview.backup;
   std::vector<std::string> too_new;
@@ -172,6 +196,7 @@ Result<int> check_this_site(const Console& console, const std::string& endpoint)
         "only a manager of a cluster knows the site; run this command on one"));
   check_site_managers(report, overview);
   check_site_mirrors(report, overview);
+  check_site_page_sizes(report, overview);
   check_site_backup(report, overview);
   check_site_alerts(report, overview);
   ES_CHECK(check_site_encryption(report, overview));

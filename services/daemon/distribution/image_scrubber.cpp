@@ -1,4 +1,5 @@
 #include "services/daemon/distribution/image_scrubber.h"
+#include "platform/linux/layers/layer_conversion.h"
 
 #include <utility>
 
@@ -58,11 +59,14 @@ void ImageScrubber::scrub() {
 
 void ImageScrubber::verify(std::set<std::string> diff_ids) {
   jobs_.start(
-      [&store = images_.store(), diff_ids = std::move(diff_ids)](const loop::Job& job) {
+      [this, diff_ids = std::move(diff_ids)](const loop::Job& job) {
         Status damage;
         for (const std::string& diff_id : diff_ids) {
-          const Status verified = store.verify_layer(diff_id, job.cancellation());
-          if (!verified.ok() && verified.error().code == Errc::kCorrupt) damage = verified;
+          const Status verified = images_.store().verify_layer(diff_id, job.cancellation());
+          if (verified.ok() || verified.error().code != Errc::kCorrupt) continue;
+          damage = verified;
+          if (images_.store().has_only_damaged_tables(diff_id))
+            static_cast<void>(rebuild_tables(job, diff_id).ok());  // Otherwise, it is fetched.
         }
         return damage;
       },
@@ -70,6 +74,23 @@ void ImageScrubber::verify(std::set<std::string> diff_ids) {
         if (!verified.ok()) log_.warn("an image is damaged", {{"error", verified.error()}});
         repair_all();
       });
+}
+
+// Runs on the job's thread. The recipe says where each content is, so this needs no other copy.
+Status ImageScrubber::rebuild_tables(const loop::Job& job, const std::string& diff_id) {
+  ES_TRY(const layers::PackedLayer layer,
+         layers::repack_layer(images_.store(), diff_id, {}, job.cancellation()));
+  ES_CHECK(job.call<void>([this](const Done<void>& done) {
+    images_.mark_damaged_roots();
+    done({});
+  }));
+  ES_CHECK(images_.change_and_wait(
+      [&](images::ImageLibrary& library) { return library.add_layer(layer); }));
+  return job.call<void>([this, diff_id](const Done<void>& done) {
+    log_.info("the damaged tables of a layer were written again", {{"layer", diff_id}});
+    images_.collect_garbage();
+    done({});
+  });
 }
 
 void ImageScrubber::repair_all() {

@@ -1,5 +1,5 @@
 #pragma once
-// ImageScrubber: finds the layers that this node's disk has damaged, and fetches them again. It
+// ImageScrubber: finds the layers that this node's disk has damaged, and repairs them. It
 // verifies an image when one of its tasks has failed, and all images once a week.
 //
 // It never removes a damaged image, and no task waits for the repair. The damage may be in a file
@@ -45,6 +45,7 @@ class ImageScrubber {
   void verify_suspects();
   void scrub();
   void verify(std::set<std::string> diff_ids);
+  Status rebuild_tables(const loop::Job& job, const std::string& diff_id);
   void repair_all();
 
   loop::Loop& loop_;

@@ -27,13 +27,15 @@ RootfsCache::~RootfsCache() {
   images_.retain({});
 }
 
-void RootfsCache::mount(TaskId task, const std::string& image_id,
+void RootfsCache::mount(TaskId task, const std::string& image_id, ports::LayerForm form,
                         std::function<void(Result<std::string>)> done) {
   const agent::LocalTask* local = find_task_(task);
   const uint64_t failures = local != nullptr ? local->status.restarts.failure_streak : 0;
-  const std::string key = failures == 0 ? std::string()
-                                        : local->task.service_id.to_string() + image_id +
-                                              layers::digest_of(wire::encode(*local->task.spec));
+  const std::string key = failures == 0
+                              ? std::string()
+                              : local->task.service_id.to_string() + image_id +
+                                    (form == ports::LayerForm::kUnpacked ? "unpacked" : "") +
+                                    layers::digest_of(wire::encode(*local->task.spec));
   // The task's own comes first, because it occupies the directory.
   auto unused = entries_.find(task);
   if (unused == entries_.end()) {
@@ -50,7 +52,7 @@ void RootfsCache::mount(TaskId task, const std::string& image_id,
   }
   if (failures != 0)
     entries_.try_emplace(task, Entry{key, seconds(1 << std::min(failures, kMaxTtlDoublings))});
-  images_.mount(task, image_id, std::move(done));
+  images_.mount(task, image_id, form, std::move(done));
 }
 
 void RootfsCache::before_start(const ports::ContainerConfig& config) {

@@ -31,7 +31,7 @@ class RootfsCache final : public ports::Images {
   // The task's root file system is not kept when its container ends.
   void discard(TaskId task) { entries_.erase(task); }
 
-  void mount(TaskId task, const std::string& image_id,
+  void mount(TaskId task, const std::string& image_id, ports::LayerForm form,
              std::function<void(Result<std::string>)> done) override;
   // May keep the root file system for up to 5 minutes.
   void unmount(TaskId task) override;

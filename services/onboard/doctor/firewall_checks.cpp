@@ -38,20 +38,6 @@ struct FirewallSurvey {
   std::vector<std::string> notes;  // about the tables of all other programs
 };
 
-// Stops at the first command that fails. Returns what they print; the error has only the last line.
-Result<std::string> run_commands(const std::vector<std::string>& commands) {
-  constexpr size_t kMaxOutputBytes = 4 << 20;
-  const std::string script =
-      "set -e; exec 2>&1 </dev/null; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" +
-      joined_with(commands, "\n");
-  FILE* const shell = popen(script.c_str(), "re");  // NOLINT(cert-env33-c): as the user would
-  if (shell == nullptr) return os::os_error("cannot start /bin/sh");
-  std::string output = os::read_rest(fileno(shell), "the output", kMaxOutputBytes).value_or("");
-  if (pclose(shell) == 0) return output;
-  const auto lines = split_nonempty(output, '\n');
-  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
-}
-
 // Returns the rules of the table `filter` of iptables-legacy. `family`: "ip" or "ip6".
 std::string legacy_listing(const std::string& family) {
   // The command would create the table.
@@ -215,6 +201,19 @@ Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffi
 }
 
 }  // namespace
+
+Result<std::string> run_commands(const std::vector<std::string>& commands) {
+  constexpr size_t kMaxOutputBytes = 4 << 20;
+  const std::string script =
+      "set -e; exec 2>&1 </dev/null; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" +
+      joined_with(commands, "\n");
+  FILE* const shell = popen(script.c_str(), "re");  // NOLINT(cert-env33-c): as the user would
+  if (shell == nullptr) return os::os_error("cannot start /bin/sh");
+  std::string output = os::read_rest(fileno(shell), "the output", kMaxOutputBytes).value_or("");
+  if (pclose(shell) == 0) return output;
+  const auto lines = split_nonempty(output, '\n');
+  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
+}
 
 std::string needed_ports(Report& report) {
   std::vector<std::string> texts;

@@ -6,6 +6,7 @@
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/client/console/document.h"
+#include "services/client/engine/ssh_url.h"
 #include "services/onboard/doctor/checks.h"
 
 namespace es::client {
@@ -74,6 +75,32 @@ void check_dhcp_timeout(Report& report) {
         "dhcp",
         "NetworkManager pauses for 5 minutes if a profile has its own ipv4.dhcp-timeout; "
         "see `nmcli connection show PROFILE`");
+}
+
+// A radio that sleeps misses heartbeats and the announcements of the floating address. `iw` changes that without
+// a new connection.
+void check_wifi(Report& report) {
+  for (const transport::Interface& one : transport::lan_interfaces()) {
+    if (!os::exists("/sys/class/net/" + one.name + "/phy80211")) continue;
+    const std::string iw = "iw dev " + shell_quoted(one.name);
+    const Result<std::string> state = run_commands({iw + " get power_save"});
+    if (!state.ok()) {
+      report.add_note("wifi",
+                      "cannot tell whether " + one.name + " saves power: " + state.error().message);
+    } else if (state->find("Power save: on") == std::string::npos) {
+      report.add_result("wifi", {}, one.name + " does not save power");
+    } else {
+      const std::string command = iw + " set power_save off";
+      report.findings.push_back(
+          {"wifi", Severity::kError,
+           one.name + " saves power, and so misses packets; run `sudo " + command +
+               "`, and install the current package to keep it so",
+           [command, name = one.name]() -> Result<std::string> {
+             ES_CHECK(run_commands({command}));
+             return name + " no longer saves power; the current package keeps it so after a reboot";
+           }});
+    }
+  }
 }
 
 void check_leases(Report& report) {
@@ -155,6 +182,7 @@ void check_network(Report& report) {
   check_firewall(report);
   check_addresses(report);
   check_dhcp_timeout(report);
+  check_wifi(report);
   check_leases(report);
   check_managers(report);
   check_nodes(report);

@@ -115,7 +115,7 @@ std::optional<ports::Image> LocalImages::find(const std::string& reference) cons
   return found != nullptr ? std::optional(*found) : std::nullopt;
 }
 
-void LocalImages::mount(TaskId task, const std::string& image_id,
+void LocalImages::mount(TaskId task, const std::string& image_id, ports::LayerForm form,
                         std::function<void(Result<std::string>)> done) {
   const auto image = std::find_if(images_.begin(), images_.end(),
                                   [&](const auto& one) { return one.id == image_id; });
@@ -126,9 +126,8 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
   }
   const uint64_t mount = ++mounts_;
   mounter_.start<std::string>(
-      [this, task, image_id, diff_ids = image->layers](const loop::Job&) {
-        const auto lower = store().mount_layers(diff_ids);
-        auto rootfs = lower.ok() ? overlay_.mount(task, image_id, *lower) : lower.error();
+      [this, task, image_id, form, diff_ids = image->layers](const loop::Job&) {
+        auto rootfs = mount_root(task, image_id, diff_ids, form);
         if (!rootfs.ok()) (void)overlay_.unmount(task);  // removes an incomplete mount
         return rootfs;
       },
@@ -138,6 +137,23 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
         done(std::move(rootfs));
       });
   used_[task] = {image_id, mount, is_damaged(*image)};
+}
+
+// Runs on the mounter's thread. Packs need more of the one page that a mount has for its options than plain
+// directories do.
+Result<std::string> LocalImages::mount_root(TaskId task, const std::string& image_id,
+                                            const std::vector<std::string>& diff_ids,
+                                            ports::LayerForm form) {
+  if (form == ports::LayerForm::kUnpacked) {
+    for (const std::string& diff_id : diff_ids) ES_CHECK(store().unpack_layer(diff_id));
+  }
+  Result<layers::LowerLayers> lower = store().mount_layers(diff_ids);
+  if (!lower.ok()) return lower.error();
+  Result<std::string> rootfs = overlay_.mount(task, image_id, *lower);
+  if (rootfs.ok() || rootfs.error().code != Errc::kLimit || lower->mounts.empty()) return rootfs;
+  lower->mounts.clear();
+  lower->lock.reset();
+  return mount_root(task, image_id, diff_ids, ports::LayerForm::kUnpacked);
 }
 
 bool LocalImages::is_damaged(const ports::Image& image) const {

@@ -70,7 +70,7 @@ class LocalImages final : public ports::Images {
 
   std::vector<ports::Image> list() const override { return images_; }
   std::optional<ports::Image> find(const std::string& reference) const override;
-  void mount(TaskId task, const std::string& image_id,
+  void mount(TaskId task, const std::string& image_id, ports::LayerForm form,
              std::function<void(Result<std::string>)> done) override;
   void unmount(TaskId task) override;
   size_t count_users(const std::string& image_id) const override;
@@ -143,6 +143,8 @@ class LocalImages final : public ports::Images {
  private:
   LocalImages(LocalImagesOptions options, ImageLibrary library, layers::Overlay overlay);
   const ports::Image* find_image(const std::string& reference) const;
+  Result<std::string> mount_root(TaskId task, const std::string& image_id,
+                                 const std::vector<std::string>& diff_ids, ports::LayerForm form);
   uint64_t last_mount(TaskId task) const;
   void remove_mount(TaskId task);
   void change(const std::function<Status(ImageLibrary&)>& change,

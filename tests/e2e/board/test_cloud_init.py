@@ -140,6 +140,7 @@ def test_edited_card(lab, laptop):
     # In a container, systemd ignores the lines for devices unless it is told otherwise.
     generator = "mkdir /tmp/units; SYSTEMD_SYSFS_CHECK=0 /usr/lib/systemd/system-generators/systemd-fstab-generator /tmp/units"
     assert board.sh(f"{generator}; grep ^What /tmp/units/media-BACKUP.mount") == "What=/dev/disk/by-label/BACKUP"
+    wait_for("sshd", lambda: board.run("systemctl", "is-active", "ssh").returncode == 0, 60, 0.3)
     assert laptop.sh(f"ssh -o IdentitiesOnly=yes -i new root@{board.ip} uname -n") == "y"
     assert board.sh("nmcli -s -e no -g 802-11-wireless-security.psk connection show site-wlan0 | tr ' ' _") == password.replace(" ", "_")
     board.sh("nmcli connection modify site-wlan0 wifi-sec.psk set-by-hand")

@@ -67,6 +67,19 @@ def test_report_quotes_no_task(lab):
     assert "restarting a task service=leaky" in text and "service leaky" in text and "s3cr3t" not in text
 
 
+def test_wifi_that_saves_power(lab):
+    """The lab has no radio, so sysfs and `iw` are stand-ins, with the words of iw 6.9."""
+    board, state = lab["w1"], lab.write("iw/state", "on")
+    iw = lab.write("iw/iw", f'#!/bin/sh\ncase $* in\n"dev eth0 get power_save") echo "Power save: $(cat {state})";;\n'
+                            f'"dev eth0 set power_save off") echo off >{state};;\n*) exit 1;;\nesac\n')
+    os.chmod(iw, 0o755)
+    radio = ("unshare", "-m", "sh", "-c", 'mount -t tmpfs tmpfs /sys/class/net && mkdir -p /sys/class/net/eth0/phy80211 && exec "$@"', "-",
+             "env", f"PATH={os.path.dirname(iw)}:{os.environ['PATH']}")
+    expect_only(run_doctor(board, before=radio), "wifi", "set power_save off")
+    assert "eth0 no longer saves power" in board.on_board("doctor", "--config", "/dev/null", "--fix", before=radio).stdout
+    assert run_doctor(board, verdict="ok", before=radio)["wifi"] == "eth0 does not save power"
+
+
 def test_duplicate_address(lab):
     """Another machine has the address of this board."""
     other = Machine("rival")

@@ -2,6 +2,7 @@
 import hashlib
 import pathlib
 import random
+import struct
 
 import pytest
 
@@ -29,9 +30,9 @@ def lab(lab):
 
 class Release:
     """Each build of an application has new times, and one other file."""
-    def __init__(self, lab, name, build=0):
+    def __init__(self, lab, name, build=0, file_bytes=FILE_BYTES):
         noise = random.Random(name)
-        self.contents = [noise.randbytes(FILE_BYTES) for _ in range(FILES)]
+        self.contents = [noise.randbytes(file_bytes) for _ in range(FILES)]
         self.contents[5] = random.Random(f"{name}{build}").randbytes(FILE_BYTES)
         files = [member(f"app/{number:02}", data=data) for number, data in enumerate(self.contents)]
         for info, _ in files:
@@ -95,6 +96,45 @@ def test_update_writes_what_has_changed(lab):
     board.power_on()
     wait_for("the second version", lambda: checksum_in(lab, "app") == second.checksum, 60)
     remove(lab, "app")
+
+
+def test_data_that_does_not_compress_is_cached_once(lab):
+    for name, file_bytes, is_direct in (("tiles", 400_000, "1"), ("icons", FILE_BYTES, "0")):
+        release = Release(lab, name, file_bytes=file_bytes).load(lab["w1"])
+        release.create(name, "w1", *SLEEPER[1:])
+        wait_for("the files", lambda name=name, release=release: checksum_in(lab, name) == release.checksum)
+        (device,) = loop_devices(lab["w1"])
+        assert [(device / one).read_text().strip() for one in ("loop/dio", "queue/read_ahead_kb")] == [is_direct, "0"]
+        remove(lab, name)
+
+
+def test_label_replaces_the_task_by_one_with_plain_directories(lab):
+    """SquashFS has no direct I/O, which nginx asks for with `directio`."""
+    manager, release = lab["m1"], Release(lab, "direct").load(lab["w1"])
+    read = ("exec", "direct", "dd", "if=/app/00", "of=/dev/null", "bs=4096", "count=1", "iflag=direct")
+    release.create("direct", "w1", *SLEEPER[1:])
+    (before,) = manager.wait_running("direct", 1)
+    assert manager.call(*read).returncode == 1
+    manager.es("service", "update", "--label-add", "edgeswarm.image.unpacked=true", "--update-monitor", "100ms", "direct")
+    assert manager.running("direct")[0]["ID"] != before["ID"] and checksum_in(lab, "direct") == release.checksum
+    manager.es(*read)
+    wait_for("no loop device", lambda: not loop_devices(lab["w1"]))
+    remove(lab, "direct")
+
+
+def test_damaged_tables_need_no_other_copy(lab):
+    board = lab["w1"]
+    before = set(pathlib.Path(board.data_dir, "images/packs").iterdir())
+    release = Release(lab, "tables").load(board)
+    added = max(set(pathlib.Path(board.data_dir, "images/packs").iterdir()) - before, key=lambda one: one.stat().st_size)
+    with open(added, "r+b") as pack:
+        (inode_table,) = struct.unpack_from("<Q", pack.read(96), 64)
+        pack.seek(inode_table + 10)
+        pack.write(b"\xff" * 64)
+    release.create("tables", "w1", "sh", "-c", f"cat /app/* | md5sum | grep {release.checksum} && sleep 1d")
+    wait_for("a task with the right files", lambda: checksum_in(lab, "tables") == release.checksum, 60)
+    assert ("image-damaged", "w1") not in problems(lab["m1"])
+    remove(lab, "tables")
 
 
 def test_kernel_without_loop_devices(lab):

@@ -11,11 +11,13 @@ from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.namespaces import LIBC
 from lib.programs import SLEEPER, shell
 from lib.status import wait_problem
-from lib.tasks import run_in_netns
+from lib.tasks import ingress_address_of, run_in_netns
 from lib.waiting import TIMEOUT_SCALE, wait_for
 
 ADDRESS = f"{PREFIX}.50"
 FOLLOW = "edgeswarm.floating-addr.follow"
+IP_RECVFRAGSIZE = 25
+TIMESTAMPS_BYTES = 12
 IPV6_FORWARDING = "net.ipv6.conf.all.forwarding"
 
 
@@ -49,13 +51,17 @@ def device_socket(lab, port=0):
     return bound(lab.lan.machine.in_network(lambda: socket.socket(type=socket.SOCK_DGRAM)), port)
 
 
-def task_socket(board, task, port):
+def socket_in(board, task, kind=socket.SOCK_DGRAM):
     def make():
         with open(f"/proc/{board.pid}/root{board.run_dir}/networks/{task['ID']}") as namespace:
             assert LIBC.setns(namespace.fileno(), 0) == 0
-        return socket.socket(type=socket.SOCK_DGRAM)
+        return socket.socket(type=kind)
     with ThreadPoolExecutor(1) as thread:
-        return bound(thread.submit(make).result(), port)
+        return thread.submit(make).result()
+
+
+def task_socket(board, task, port):
+    return bound(socket_in(board, task), port)
 
 
 def source_seen(sender, target, receiver):
@@ -105,13 +111,69 @@ def test_each_address_has_a_broadcast_address(lab):
 
 
 def test_a_full_datagram_arrives_on_the_same_board_and_tcp_fits_the_tunnel(lab):
-    task = create(lab, "-p", "162:162/udp")
+    task = create(lab, "-p", "162:162/udp", "-p", "8080:80")
     with device_socket(lab) as device, task_socket(lab["w1"], task, 162) as server:
         for board, size in ((lab["w1"], 1472), (lab["m1"], 1422)):
             wait_for("a short datagram", lambda board=board: source_seen(device, (board.ip, 162), server))
             device.sendto(bytes(size), (board.ip, 162))
             assert len(server.recv(9999)) == size
-    assert "mtu 1450" in run_in_netns(lab["w1"], task, "ip", "route", "get", SWITCH_ADDRESS)
+    with socket_in(lab["w1"], task, socket.SOCK_STREAM) as listener:
+        listener.bind(("", 80))
+        listener.listen()
+        for client, board, fits in ((lab.lan, "w1", 1460), (lab.lan, "m1", 1410), (lab["m1"], "m1", 1410)):
+            with client.machine.in_network(socket.socket) as near:
+                near.connect((lab[board].ip, 8080))
+                with listener.accept()[0] as far:
+                    sizes = [one.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) for one in (near, far)]
+                    assert sizes == [fits - TIMESTAMPS_BYTES] * 2, board
+
+
+@pytest.mark.parametrize("source", ["", ",source=keep"])
+def test_a_full_answer_leaves_its_board_whole_and_is_not_lost_in_the_tunnel(lab, source):
+    """A boot loader cannot join fragments. The first answer through another board counts, because nobody repeats it."""
+    task = create(lab, "-p", f"published=69,target=69,protocol=udp{source}")
+    for board, is_split in ((lab["w1"], False), (lab["m1"], True)):
+        with device_socket(lab) as device, task_socket(lab["w1"], task, 69) as server:
+            device.setsockopt(socket.IPPROTO_IP, IP_RECVFRAGSIZE, 1)
+            server.sendto(bytes(1472), wait_for("a request", lambda board=board: source_seen(device, (board.ip, 69), server)))
+            answer, fragment_sizes, _, sender = device.recvmsg(2000, 99)
+            assert (len(answer), bool(fragment_sizes), sender) == (1472, is_split, (board.ip, 69))
+
+
+def test_the_host_name_the_default_source_and_the_ports_have_one_address(lab):
+    """The first network is internal, and a neighbour in the second one uses the published port."""
+    manager, board = lab["m1"], lab["w1"]
+    manager.es("network", "create", "--internal", "inner")
+    manager.es("service", "create", "-d", "--name", "pbx", "--network", "inner", "--network", "back", "-p", "5060:5060/udp",
+               "--constraint", "node.hostname==w1", *SLEEPER)
+    (task,), neighbour = manager.wait_running("pbx", 1), create(lab)
+    named = manager.es("exec", "pbx", "hostname", "-i").split()[0]
+    with socket_in(board, task) as probe:
+        probe.connect((SWITCH_ADDRESS, 9))
+        assert probe.getsockname()[0] == named
+    for address in (named, ""):
+        with socket_in(board, task) as server:
+            server.bind((address, 5060))
+            server.settimeout(0.5 * TIMEOUT_SCALE)
+            for client, asked in ((device_socket(lab), board), (device_socket(lab), manager), (task_socket(board, neighbour, 0), board)):
+                with client:
+                    peer = wait_for("a request", lambda client=client, asked=asked: source_seen(client, (asked.ip, 5060), server))
+                    assert source_seen(server, peer, client) == (asked.ip, 5060)
+
+
+def test_an_adopted_task_that_sends_from_its_ingress_address_keeps_its_udp_port(lab):
+    """A daemon of feature level 12 has given its tasks such a route, and an upgrade restarts none."""
+    board, task = lab["w1"], create(lab, "-p", "53:53/udp")
+    run_in_netns(board, task, "ip", "route", "replace", "default", "via", "169.254.0.1", "src", ingress_address_of(board, task))
+    board.stop_daemon()
+    board.start_daemon()
+    with task_socket(board, task, 53) as server:
+        def is_answered(asked):
+            with device_socket(lab) as device:
+                peer = source_seen(device, (asked.ip, 53), server)
+                return peer and source_seen(server, peer, device) == (asked.ip, 53)
+        for asked in lab.boards.values():
+            wait_for("an answer", lambda asked=asked: is_answered(asked), 30)
 
 
 def test_ipv6_is_forwarded_only_while_a_task_needs_it(lab):

@@ -54,6 +54,7 @@ class VirtGuest(Guest):
 
     def qemu_command(self):
         qemu, processor, _ = PRESETS[self.preset]
+        processor = os.environ.get("ES_QEMU_CPU", processor)
         command = [qemu, "-M", "virt", "-cpu", processor, "-m", str(self.memory_mib), "-rtc", f"base={self.clock}",
                    "-kernel", f"{self.directory}/kernel", "-initrd", f"{self.directory}/initramfs",
                    "-append", f"console=ttyAMA0 quiet panic=-1 system=/dev/vd? name={self.name} "

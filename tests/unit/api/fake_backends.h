@@ -108,7 +108,8 @@ class FakeImages : public ports::Images {
 
   std::vector<ports::Image> list() const override { return images; }
   std::optional<ports::Image> find(const std::string& reference) const override;
-  void mount(TaskId, const std::string&, std::function<void(Result<std::string>)>) override {}
+  void mount(TaskId, const std::string&, ports::LayerForm,
+             std::function<void(Result<std::string>)>) override {}
   void unmount(TaskId) override {}
   void tag(const std::string& reference, const std::string& name,
            std::function<void(Status)> done) override;

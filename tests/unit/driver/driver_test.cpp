@@ -134,7 +134,8 @@ class Bench final : private ports::Transport,
   ports::CertificateValidity validity() const override { return {}; }
   std::vector<ports::Image> list() const override { return {}; }
   std::optional<ports::Image> find(const std::string&) const override { return image; }
-  void mount(TaskId task, const std::string&, std::function<void(Result<std::string>)>) override {
+  void mount(TaskId task, const std::string&, ports::LayerForm,
+             std::function<void(Result<std::string>)>) override {
     mounted.push_back(task);
   }
   void unmount(TaskId) override {}

@@ -81,7 +81,8 @@ struct Node {
   }
   Result<std::string> mount(TaskId task, const std::string& id) {
     std::optional<Result<std::string>> outcome;
-    images->mount(task, id, [&](auto result) { outcome = std::move(result); });
+    images->mount(task, id, ports::LayerForm::kAny,
+                  [&](auto result) { outcome = std::move(result); });
     loop.run_until([&] { return outcome.has_value(); });
     return *outcome;
   }
@@ -244,12 +245,13 @@ TEST_CASE(
   other.name = "other:1";
   other.more_config = "\"Cmd\":[\"other\"]";
   std::optional<Result<std::string>> mounted;
-  const auto upload = node.images->load(
-      {[](bool) {},
-       [&](auto) {
-         CHECK(node.images->list().size() == 2);
-         node.images->mount(kTask, id, [&](auto result) { mounted = std::move(result); });
-       }});
+  const auto upload =
+      node.images->load({[](bool) {},
+                         [&](auto) {
+                           CHECK(node.images->list().size() == 2);
+                           node.images->mount(kTask, id, ports::LayerForm::kAny,
+                                              [&](auto result) { mounted = std::move(result); });
+                         }});
   upload->feed(docker_archive(other));
   upload->finish();
   node.loop.wait_for(3);  // the new list, free space in the pipe, the result

@@ -7,6 +7,7 @@
 #include <functional>
 #include <thread>
 
+#include "platform/linux/os/directory.h"
 #include "tests/unit/linux_layers/compress.h"
 #include "tests/unit/linux_layers/stored_layers.h"
 
@@ -75,6 +76,28 @@ void with_root(const StoredLayers& layers, const std::vector<std::string>& diff_
 }
 
 }  // namespace
+
+TEST_CASE("a board that cannot afford all mounts unpacks the smallest layers") {
+  StoredLayers layers;
+  if (!can_mount(layers)) return;
+  std::vector<std::string> diff_ids;
+  for (const size_t files : {2u, 4u, 1u, 3u})
+    diff_ids.push_back(layers.add(files_of(seeds_from(100 * files, files)).finish(), kMounted));
+  CHECK(layers.store.mount_layers(diff_ids, 4)->mounts.size() == 4);
+  const LowerLayers lower = layers.store.mount_layers(diff_ids, 2).value();
+  CHECK(lower.mounts.size() == 2);
+  CHECK(lower.trees[0] == LayerStore::layer_name(diff_ids[0]));
+  CHECK(lower.trees[2] == LayerStore::layer_name(diff_ids[2]));
+}
+
+TEST_CASE("the files of a pack without attributes have an empty list of them") {
+  StoredLayers layers;
+  if (!can_mount(layers)) return;
+  with_root(layers, {layers.add(files_of({1}).finish(), kMounted)}, [](const std::string& root) {
+    for (const std::string& name : os::list_names(root).value())
+      CHECK(llistxattr((root + "/" + name).c_str(), nullptr, 0) >= 0);
+  });
+}
 
 TEST_CASE("a layer redirects into an older pack only if that is worth a mount") {
   if (!is_root()) return;

@@ -90,6 +90,9 @@ TEST_CASE("docs/guide/reference/labels.md lists each label") {
       {"reschedule.rebalance-delay", "as `--reschedule-rebalance-delay`"},
       {"addresses", "its static addresses, as `ipv4_address` of Compose"},
       {"reserved-addresses", "the addresses that are kept for such services"},
+      {"image.unpacked",
+       "`true`: its tasks get [plain directories](../run/images.md#on-the-card) in place of "
+       "compressed layers"},
       {"volume.mirror", "as `--mirror`; see [mirrors](../data/mirrors.md)"},
       {"volume.failover", "as `--failover`"},
       {"volume.freeze-timeout", "how long its tasks may be frozen for a copy"},
