@@ -22,10 +22,10 @@ client_library(platform platform/linux
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor layers/checksum
   mirrors/archive_changes mirrors/file_archive mirrors/record mirrors/record_reader mirrors/paged_map mirrors/spill
-  os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/message_socket os/open_inside
+  os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/local_program os/message_socket os/open_inside
   os/text_file os/wall_clock os/write_pacer)
 client_library(shared services/shared
-  json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
+  json/* yaml/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/key_list bundle/manifest upgrade/board_trust bundle/sealing upgrade/programs upgrade/systems upgrade/transfer)
 client_library(cli services/client *)
 

@@ -1,4 +1,5 @@
 # The modules that both the client and the daemon use. The parent directory adds json.
+add_subdirectory(yaml)
 add_subdirectory(http)
 add_subdirectory(images)
 add_subdirectory(schema)

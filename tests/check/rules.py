@@ -38,6 +38,7 @@ CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 # no cycle. The client and the daemon may also include all shared modules, but not each other.
 SHARED = {
     "json": set(), "http": set(), "version": set(),
+    "yaml": {"json"},
     "images": {"json"},
     "registry": {"json", "http", "images"},
     "config": {"registry"},
@@ -178,7 +179,8 @@ def include_violation(path, kind, target, exists):
     parts = path.split("/")
     ours = target.split("/")[0] in SOURCE_DIRECTORIES
     if kind == "<" and not ours:
-        if parts[0] == "core" and target not in PURE_HEADERS:
+        is_calendar = (path, target) == ("core/model/gregorian.h", "chrono")  # Another rule forbids its clocks.
+        if parts[0] == "core" and target not in PURE_HEADERS and not is_calendar:
             return f"core includes the pure part of the standard library only, not <{target}>"
         return None
     if kind == "<":

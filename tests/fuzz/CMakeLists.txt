@@ -27,7 +27,7 @@ es_fuzz(netlink
                 platform/linux/dataplane/legacy_iptables.cpp
         LIBS es_model)
 es_fuzz(constraint LIBS es_state)
-es_fuzz(task_settings SOURCES services/daemon/cdi/specification.cpp platform/linux/runtime/devices.cpp
+es_fuzz(task_settings SOURCES services/daemon/cdi/specification.cpp services/shared/yaml/yaml.cpp platform/linux/runtime/devices.cpp
         LIBS es_json es_linux_os tp_yaml)
 es_fuzz(schedule LIBS es_model)
 es_fuzz(pattern SOURCES services/daemon/api/pattern.cpp LIBS es_base)
@@ -59,7 +59,7 @@ es_fuzz(registry_response
 file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/client/compose/*.cpp
      ${CMAKE_SOURCE_DIR}/services/client/spec/*.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/client/console/human.cpp services/shared/images/reference.cpp
+        SOURCES ${stack_sources} services/client/console/human.cpp services/shared/images/reference.cpp services/shared/yaml/yaml.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
         SOURCES services/shared/config/config_file.cpp services/shared/config/daemon_flags.cpp

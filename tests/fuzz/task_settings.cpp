@@ -17,7 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
               task_settings_of(labels) == TaskSettings());
   }
   runtime::ContainerEdits edits;
-  if (const auto file = daemon::cdi::parse_specification(text); file.ok())
+  if (const auto file = daemon::cdi::parse_specification(text, "fuzz"); file.ok())
     static_cast<void>(daemon::cdi::add_edits(*file, edits));
   return 0;
 }

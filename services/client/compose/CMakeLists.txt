@@ -1,1 +1,1 @@
-es_module(compose DEPS model json schema console spec linux LIBS tp_yaml)
+es_module(compose DEPS model json yaml schema console spec linux)

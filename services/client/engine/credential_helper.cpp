@@ -4,8 +4,8 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
-#include "services/client/engine/local_program.h"
 #include "services/shared/json/json.h"
 
 namespace es::client {
@@ -19,7 +19,7 @@ constexpr std::string_view kIdentityTokenUser = "<token>";
 // A user at a terminal may have to type a passphrase. The daemon closes an idle connection after 60 s.
 Duration helper_timeout() { return seconds(isatty(STDERR_FILENO) != 0 ? 50 : 20); }
 
-Error helper_failure(const std::string& program, const ProgramAnswer& answer) {
+Error helper_failure(const std::string& program, const os::ProgramAnswer& answer) {
   std::string_view reason = trimmed(answer.output);
   if (reason.empty()) reason = trimmed(answer.errors);
   reason = reason.substr(0, reason.find_first_of("{\n"));  // a JSON object may hold the secret
@@ -31,7 +31,8 @@ Error helper_failure(const std::string& program, const ProgramAnswer& answer) {
 }  // namespace
 
 Result<RegistryLogin> CredentialHelper::get() const {
-  ES_TRY(const ProgramAnswer answer, ask_program({program, "get"}, server, helper_timeout()));
+  ES_TRY(const os::ProgramAnswer answer,
+         os::ask_program({program, "get"}, {server, helper_timeout()}));
   RegistryLogin login;
   if (trimmed(answer.output) == kNoCredentialsAnswer) return login;
   if (answer.exit_code != 0) return helper_failure(program, answer);
@@ -51,14 +52,15 @@ Result<RegistryLogin> CredentialHelper::get() const {
 
 Status CredentialHelper::store(const std::string& user, const std::string& password) const {
   const Json login{{"ServerURL", server}, {"Username", user}, {"Secret", password}};
-  ES_TRY(const ProgramAnswer answer,
-         ask_program({program, "store"}, json::print(login), helper_timeout()));
+  ES_TRY(const os::ProgramAnswer answer,
+         os::ask_program({program, "store"}, {json::print(login), helper_timeout()}));
   if (answer.exit_code != 0) return helper_failure(program, answer);
   return {};
 }
 
 Status CredentialHelper::erase() const {
-  ES_TRY(const ProgramAnswer answer, ask_program({program, "erase"}, server, helper_timeout()));
+  ES_TRY(const os::ProgramAnswer answer,
+         os::ask_program({program, "erase"}, {server, helper_timeout()}));
   if (answer.exit_code == 0) return {};
   // Each helper has words of its own for a login that was not there.
   if (const auto left = get(); left.ok() && left->empty()) return {};

@@ -9,7 +9,7 @@
 
 namespace es::client {
 
-// Errors of all functions: those of ask_program(); kPrecondition if the program fails, as it does
+// Errors of all functions: those of os::ask_program(); kPrecondition if the program fails, as it does
 // with a locked store. Each message names the program.
 struct CredentialHelper {
   std::string program;  // is searched in $PATH

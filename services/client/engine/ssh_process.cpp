@@ -12,7 +12,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
-#include "services/client/engine/local_program.h"
+#include "platform/linux/os/local_program.h"
 
 namespace es::client {
 
@@ -50,7 +50,7 @@ std::vector<std::string> ssh_arguments(const SshUrl& url, std::vector<std::strin
 
 Result<int> spawn_ssh(const std::vector<std::string>& arguments, int input, int output,
                       int errors) {
-  Result<int> pid = spawn_program(arguments, input, output, errors);
+  Result<int> pid = os::spawn_program(arguments, input, output, errors);
   if (pid.ok() || pid.error().code != Errc::kNotFound) return pid;
   return unavailable("cannot find ssh in $PATH; install the package openssh-client");
 }
@@ -139,7 +139,7 @@ SshProcess::~SshProcess() {
 
 int SshProcess::wait() {
   ES_ASSERT(pid_ != 0);
-  return wait_for_program(std::exchange(pid_, 0));
+  return os::wait_for_program(std::exchange(pid_, 0));
 }
 
 Error SshProcess::failure(int exit_code) const {
@@ -182,7 +182,7 @@ Status check_login(const SshUrl& url) {
 
 void end_shared_login(const SshUrl& url) {
   const auto pid = spawn_ssh(ssh_arguments(url, {"-O", "stop"}), -1, -1, -1);
-  if (pid.ok()) wait_for_program(*pid);
+  if (pid.ok()) os::wait_for_program(*pid);
 }
 
 }  // namespace es::client

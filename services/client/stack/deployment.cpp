@@ -10,8 +10,8 @@
 #include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/layers/byte_source.h"
+#include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
-#include "services/client/engine/local_program.h"
 #include "services/client/engine/registry_auth.h"
 #include "services/client/progress/interrupt_scope.h"
 #include "services/client/stack/bind_sources.h"
@@ -89,8 +89,8 @@ ReleaseOrigin origin_of(const std::string& directory) {
   }
   if (origin.user.empty()) origin.user = getuid() == 0 ? "root" : std::to_string(getuid());
   if (!directory.empty())
-    origin.commit = trimmed(output_of_program({"git", "-C", directory, "describe", "--always",
-                                               "--dirty", "--exclude=*"})
+    origin.commit = trimmed(os::output_of_program({"git", "-C", directory, "describe", "--always",
+                                                   "--dirty", "--exclude=*"})
                                 .value_or(""));
   return origin;
 }

@@ -8,6 +8,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "platform/linux/os/local_program.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/compose/build_arguments.h"
 #include "services/client/console/document.h"
@@ -15,7 +16,6 @@
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/archives.h"
 #include "services/client/engine/loaded_images.h"
-#include "services/client/engine/local_program.h"
 #include "services/shared/images/image_config.h"
 #include "services/shared/images/reference.h"
 
@@ -153,15 +153,15 @@ class LocalEngine {
 
   Status run(Words words, int input, int output, int errors) {
     words.insert(words.begin(), program_);
-    Result<int> pid = spawn_program(words, input, output, errors);
+    Result<int> pid = os::spawn_program(words, input, output, errors);
     if (!pid.ok() && pid.error().code == Errc::kNotFound) {
       words[0] = program_ = "podman";
-      pid = spawn_program(words, input, output, errors);
+      pid = os::spawn_program(words, input, output, errors);
     }
     if (!pid.ok() && pid.error().code == Errc::kNotFound)
       return not_found("cannot find docker or podman in $PATH; install one on this machine");
     if (!pid.ok()) return pid.error();
-    if (wait_for_program(*pid) == 0) return {};
+    if (os::wait_for_program(*pid) == 0) return {};
     return precondition("`" + program_ + " " + words[1] + "` has failed; nothing was deployed");
   }
 
@@ -169,7 +169,8 @@ class LocalEngine {
   // show the whole configuration, but its ID is the digest of that.
   bool find_loaded(const Words& names, const std::string& platform) {
     if (loaded_.empty() || names[0].find('@') != std::string::npos) return false;
-    const auto text = output_of_program({program_, "image", "inspect", qualified_name(names[0])});
+    const auto text =
+        os::output_of_program({program_, "image", "inspect", qualified_name(names[0])});
     const Json list = json::parse(text.value_or("")).value_or({});
     const Json& shown = list.is_array() && !list.empty() ? list[0] : list;
     const auto image = images::read_image_config(

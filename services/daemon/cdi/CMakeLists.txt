@@ -1,1 +1,1 @@
-es_module(cdi DEPS base model json linux_os linux_runtime LIBS tp_yaml)
+es_module(cdi DEPS base model json yaml linux_os linux_runtime)

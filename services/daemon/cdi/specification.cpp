@@ -1,9 +1,6 @@
 #include "services/daemon/cdi/specification.h"
 
-#include <yaml.h>
-
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -14,6 +11,7 @@
 #include "platform/linux/os/file.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/lenient.h"
+#include "services/shared/yaml/yaml.h"
 
 namespace es::daemon::cdi {
 
@@ -25,50 +23,17 @@ using runtime::ContainerEdits;
 // The files are read on the event loop. A GPU's specification has some tens of KiB.
 constexpr size_t kMaxCdiFileBytes = 256 << 10;
 constexpr size_t kMaxCdiFiles = 64;  // in each directory
-constexpr size_t kMaxCdiDepth = 16;
 
-// Builds a document from the events of libyaml.
-class CdiDocumentBuilder {
- public:
-  Json document;
-
-  Status add(const yaml_event_t& event) {
-    if (event.type == YAML_ALIAS_EVENT) return invalid("aliases are not supported");
-    if (event.type == YAML_MAPPING_START_EVENT) return open(Json::object());
-    if (event.type == YAML_SEQUENCE_START_EVENT) return open(Json::array());
-    if (event.type == YAML_MAPPING_END_EVENT || event.type == YAML_SEQUENCE_END_EVENT)
-      open_.pop_back();
-    if (event.type != YAML_SCALAR_EVENT) return {};
-    const auto& scalar = event.data.scalar;
-    std::string text(reinterpret_cast<const char*>(scalar.value), scalar.length);
-    const bool is_null =
-        scalar.style == YAML_PLAIN_SCALAR_STYLE && (text.empty() || text == "null" || text == "~");
-    if (expects_key())
-      key_ = std::move(text);
-    else
-      next_value() = is_null ? Json() : Json(std::move(text));
-    return {};
-  }
-
- private:
-  bool expects_key() const { return !open_.empty() && open_.back()->is_object() && !key_; }
-
-  Json& next_value() {
-    if (open_.empty()) return document;
-    if (open_.back()->is_array()) return open_.back()->emplace_back();
-    return (*open_.back())[std::exchange(key_, std::nullopt).value_or("")];
-  }
-
-  Status open(Json empty) {
-    if (expects_key()) return invalid("a key must be a string");
-    if (open_.size() == kMaxCdiDepth) return invalid("it is nested too deeply");
-    open_.push_back(&(next_value() = std::move(empty)));
-    return {};
-  }
-
-  std::vector<Json*> open_;  // only the last one grows, so the pointers stay valid
-  std::optional<std::string> key_;
-};
+Json cdi_document_of(const yaml::Value& value) {
+  using enum yaml::Value::Kind;
+  if (value.kind == kNull) return {};
+  if (value.kind == kScalar) return value.text;
+  Json document = value.kind == kMapping ? Json::object() : Json::array();
+  for (const yaml::Value& child : value.children)
+    (value.kind == kMapping ? document[child.key] : document.emplace_back()) =
+        cdi_document_of(child);
+  return document;
+}
 
 // Leaves `number` as it is if the member is missing. YAML writes octal numbers with "0" or "0o".
 Status read_cdi_number(const Json& object, const char* name, uint32_t& number) {
@@ -168,9 +133,10 @@ struct CdiSearch {
     std::set<std::string> found;
     for (const std::string& path : cdi_files_in(directory)) {
       const auto text = os::read_file(path, kMaxCdiFileBytes);
-      const auto file = text.ok() ? parse_specification(*text) : Result<Json>(text.error());
+      const auto file = text.ok() ? parse_specification(*text, path)
+                                  : Result<Json>(prefixed(path + ": ", text.error()));
       if (!file.ok()) {
-        damage = "; cannot read " + path + ": " + file.error().message;
+        damage = "; cannot read " + file.error().message;
       } else if (const Status added = add_devices(*file, found); !added.ok()) {
         return prefixed(path + ": ", added.error());
       }
@@ -195,28 +161,9 @@ struct CdiSearch {
 
 }  // namespace
 
-Result<Json> parse_specification(std::string_view text) {
-  yaml_parser_t parser;
-  if (yaml_parser_initialize(&parser) == 0) return invalid("out of memory");
-  // libyaml asserts that the pointer is not null.
-  yaml_parser_set_input_string(
-      &parser, reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data()),
-      text.size());
-  CdiDocumentBuilder builder;
-  Status status;
-  for (bool has_ended = false; status.ok() && !has_ended;) {
-    yaml_event_t event;
-    if (yaml_parser_parse(&parser, &event) == 0) {
-      status = invalid("invalid syntax in line " + std::to_string(parser.problem_mark.line + 1));
-      break;
-    }
-    status = builder.add(event);
-    has_ended = event.type == YAML_DOCUMENT_END_EVENT || event.type == YAML_STREAM_END_EVENT;
-    yaml_event_delete(&event);
-  }
-  yaml_parser_delete(&parser);
-  ES_CHECK(status);
-  return std::move(builder.document);
+Result<Json> parse_specification(std::string_view text, const std::string& name) {
+  ES_TRY(const yaml::Value document, yaml::read_yaml(text, name));
+  return cdi_document_of(document);
 }
 
 Status add_edits(const Json& owner, ContainerEdits& edits) {

@@ -12,8 +12,8 @@
 
 namespace es::daemon::cdi {
 
-// Parses JSON or YAML. All scalars become strings. Errors: kInvalid, also for an alias.
-Result<json::Json> parse_specification(std::string_view text);
+// Parses JSON or YAML. All scalars become strings. Errors: kInvalid, with `name` and the line.
+Result<json::Json> parse_specification(std::string_view text, const std::string& name);
 
 // Adds the "containerEdits" of a specification, or of one of its devices. Errors: kInvalid, also
 // for an edit that is not supported; those of runtime::inspect_device().

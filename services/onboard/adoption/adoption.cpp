@@ -11,8 +11,8 @@
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
-#include "services/client/engine/local_program.h"
 #include "services/client/spec/flag.h"
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
@@ -24,8 +24,8 @@ namespace {
 
 // `kind`: "container", "image" or "volume". Returns null if Docker has no such object.
 Json docker_inspect(const char* kind, std::string_view name) {
-  const auto text =
-      output_of_program({"docker", kind, "inspect", "--format", "{{json .}}", std::string(name)});
+  const auto text = os::output_of_program(
+      {"docker", kind, "inspect", "--format", "{{json .}}", std::string(name)});
   return json::parse(text.value_or("")).value_or({});
 }
 
@@ -36,7 +36,7 @@ std::string compose_label(const Json& container, const std::string& name) {
 std::vector<Json> containers_of(const compose::Project& project) {
   std::vector<Json> found;
   const std::string ids =
-      output_of_program({"docker", "ps", "-aq", "--filter", "label=com.docker.compose.project"})
+      os::output_of_program({"docker", "ps", "-aq", "--filter", "label=com.docker.compose.project"})
           .value_or("");
   for (const std::string_view id : split_nonempty(ids, '\n')) {
     Json one = docker_inspect("container", id);
@@ -61,7 +61,7 @@ class Adoption {
   Status run(schema::ReleaseRequest& request, StackObjects& created) {
     ES_TRY(const Json info, EngineClient(endpoint_).get("/info"));
     const std::string data_dir = text_at(info, "/DockerRootDir");
-    if (trimmed(output_of_program({"docker", "info", "--format", "{{.DockerRootDir}}"})
+    if (trimmed(os::output_of_program({"docker", "info", "--format", "{{.DockerRootDir}}"})
                     .value_or(data_dir)) == data_dir)
       return precondition(
           "`docker info` does not reach Docker's own daemon; start that, and unset DOCKER_HOST");
@@ -125,7 +125,7 @@ class Adoption {
             one.location +
             "Docker's volume has a driver or options; create it with `edgeswarm volume create " +
             one.name + "` and the same options");
-      if (!output_of_program({"docker", "ps", "-q", "--filter", "volume=" + text_of(name)})
+      if (!os::output_of_program({"docker", "ps", "-q", "--filter", "volume=" + text_of(name)})
                .value_or("?")
                .empty())
         return precondition(one.location +

@@ -7,8 +7,8 @@
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
 #include "core/model/task_spec.h"
+#include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
-#include "services/client/engine/local_program.h"
 #include "services/shared/json/json.h"
 
 namespace es::client {
@@ -19,13 +19,13 @@ namespace {
 Result<std::vector<Json>> docker_inspect_all(const std::string& kind, const char* flags) {
   const Error failure = precondition("cannot read Docker's " + kind + "s; check `docker " + kind +
                                      " ls`, and try again");
-  const auto ids = output_of_program({"docker", kind, "ls", flags});
+  const auto ids = os::output_of_program({"docker", kind, "ls", flags});
   if (!ids) return failure;
   std::vector<Json> all;
   if (ids->empty()) return all;
   std::vector<std::string> command{"docker", kind, "inspect", "--format", "{{json .}}"};
   for (const std::string_view id : split_nonempty(*ids, '\n')) command.emplace_back(id);
-  const auto lines = output_of_program(command);
+  const auto lines = os::output_of_program(command);
   if (!lines) return failure;
   for (const std::string_view line : split_nonempty(*lines, '\n'))
     all.push_back(json::parse(line).value_or({}));

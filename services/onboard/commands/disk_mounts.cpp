@@ -3,11 +3,11 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 
 namespace es::client::cli {
 
@@ -49,8 +49,9 @@ Status add_disk_mounts(const std::vector<std::string>& labels) {
   ES_CHECK(os::write_file_atomically(path, table, 0644));
   // systemd has read the table before this line came. The disk may not be there yet.
   const std::string command = "systemctl daemon-reload && systemctl start --no-block" + added;
-  if (std::system(command.c_str()) != 0)  // NOLINT(cert-env33-c): the settings restrict a label
-    return Error{Errc::kIo, "`" + command + "` has failed; the next boot mounts the disk"};
+  if (const auto ran = os::run_commands({command}); !ran.ok())
+    return Error{Errc::kIo, "`" + command + "` has failed with \"" + ran.error().message +
+                                "\"; the next boot mounts the disk"};
   return {};
 }
 

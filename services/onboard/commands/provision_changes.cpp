@@ -11,6 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 #include "services/onboard/commands/disk_mounts.h"
 #include "services/shared/config/config_file.h"
 
@@ -158,8 +159,8 @@ class CardChanges {
     const std::string line = "wifi-country " + board_.wifi_country;
     if (board_.wifi_ssid.empty() || board_.wifi_country.empty() || is_applied(line)) return {};
     const std::string command = "raspi-config nonint do_wifi_country " + board_.wifi_country;
-    if (std::system(command.c_str()) != 0)  // NOLINT(cert-env33-c): a country is two letters
-      return Error{Errc::kIo, "`" + command + "` has failed"};
+    if (const auto ran = os::run_commands({command}); !ran.ok())
+      return Error{Errc::kIo, "`" + command + "` has failed: " + ran.error().message};
     return record("wifi-country", {line});
   }
 

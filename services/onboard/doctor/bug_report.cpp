@@ -14,6 +14,7 @@
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/console/status_text.h"
 #include "services/client/engine/overview.h"
@@ -109,13 +110,14 @@ schema::Overview without_task_texts(schema::Overview overview) {
 }
 
 std::string collected_text() {
-  FILE* const shell = popen(kCollectScript, "re");
-  if (shell == nullptr) return "\n" + os::os_error("cannot run sh").message + "\n";
-  const std::string output = os::read_rest(fileno(shell), "sh", 512 << 10).value_or("");
-  pclose(shell);
-  std::string text;
+  const Result<os::ProgramAnswer> answer = os::ask_program({"/bin/sh", "-c", kCollectScript});
+  if (!answer.ok())
+    return "
+           " + answer.error().message + "
+           ";
+        std::string text;
   bool is_log = false;
-  for (const std::string_view line : split_nonempty(output, '\n')) {
+  for (const std::string_view line : split_nonempty(answer->output, '\n')) {
     if (line.starts_with("## ")) is_log = line == "## Log of the daemon";
     text += (line.starts_with("## ") ? "\n" : "") +
             one_line(is_log ? without_free_fields(line) : line) + "\n";

@@ -18,10 +18,6 @@ void check_firewall(Report& report);
 // The ports at which other nodes reach this one, as a part of a sentence.
 std::string needed_ports(Report& report);
 
-// Runs shell commands, and stops at the first that fails. Returns what they print; the error has only the last
-// line.
-Result<std::string> run_commands(const std::vector<std::string>& commands);
-
 // Takes up to half a minute. In a cluster without published ports, all nodes open their tunnels
 // meanwhile.
 void check_data_paths(Report& report);

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <map>
 
 #include "core/base/text.h"
@@ -11,7 +10,7 @@
 #include "platform/linux/dataplane/legacy_iptables.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/local_program.h"
 #include "platform/linux/transport/interfaces.h"
 #include "services/client/console/document.h"
 #include "services/onboard/doctor/checks.h"
@@ -43,7 +42,7 @@ std::string legacy_listing(const std::string& family) {
   // The command would create the table.
   const auto names = os::read_small_file("/proc/net/" + family + "_tables_names");
   if (!names.ok() || names->find("filter") == std::string::npos) return {};
-  return run_commands({family + "tables-legacy -w 5 -S"}).value_or("");
+  return os::run_commands({family + "tables-legacy -w 5 -S"}).value_or("");
 }
 
 dataplane::ForeignTable legacy_table(const std::string& family, const std::string& listing) {
@@ -189,7 +188,7 @@ Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffi
                    remedy.commands};
   };
   if (!report.fixes) return error("run `edgeswarm doctor --fix`, or these commands as root");
-  if (const auto ran = run_commands(remedy.commands); !ran.ok())
+  if (const auto ran = os::run_commands(remedy.commands); !ran.ok())
     return error("these commands failed with \"" + ran.error().message + "\"");
   if (survey_firewalls(report).blocked.contains(program))
     return error("an earlier rule overrides those that these commands have added");
@@ -201,19 +200,6 @@ Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffi
 }
 
 }  // namespace
-
-Result<std::string> run_commands(const std::vector<std::string>& commands) {
-  constexpr size_t kMaxOutputBytes = 4 << 20;
-  const std::string script =
-      "set -e; exec 2>&1 </dev/null; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" +
-      joined_with(commands, "\n");
-  FILE* const shell = popen(script.c_str(), "re");  // NOLINT(cert-env33-c): as the user would
-  if (shell == nullptr) return os::os_error("cannot start /bin/sh");
-  std::string output = os::read_rest(fileno(shell), "the output", kMaxOutputBytes).value_or("");
-  if (pclose(shell) == 0) return output;
-  const auto lines = split_nonempty(output, '\n');
-  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
-}
 
 std::string needed_ports(Report& report) {
   std::vector<std::string> texts;

@@ -3,6 +3,7 @@
 #include "core/identity/join_token.h"
 #include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/client/console/document.h"
@@ -83,7 +84,7 @@ void check_wifi(Report& report) {
   for (const transport::Interface& one : transport::lan_interfaces()) {
     if (!os::exists("/sys/class/net/" + one.name + "/phy80211")) continue;
     const std::string iw = "iw dev " + shell_quoted(one.name);
-    const Result<std::string> state = run_commands({iw + " get power_save"});
+    const Result<std::string> state = os::run_commands({iw + " get power_save"});
     if (!state.ok()) {
       report.add_note("wifi",
                       "cannot tell whether " + one.name + " saves power: " + state.error().message);
@@ -96,7 +97,7 @@ void check_wifi(Report& report) {
            one.name + " saves power, and so misses packets; run `sudo " + command +
                "`, and install the current package to keep it so",
            [command, name = one.name]() -> Result<std::string> {
-             ES_CHECK(run_commands({command}));
+             ES_CHECK(os::run_commands({command}));
              return name + " no longer saves power; the current package keeps it so after a reboot";
            }});
     }

@@ -1,16 +1,9 @@
 #include "services/shared/upgrade/channel_probe.h"
 
-#include <fcntl.h>
-#include <spawn.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <csignal>
-
 #include "core/base/text.h"
 #include "core/updater/program_check.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/local_program.h"
 
 namespace es::upgrade {
 
@@ -18,7 +11,6 @@ namespace {
 
 // Each server that is gone takes a part of this.
 constexpr Duration kProbeTimeout = minutes(2);
-constexpr size_t kMaxProbeOutputBytes = 64 << 10;
 
 // The program inherits the environment, which names the proxy.
 updater::UsableServers usable_servers(const std::string& program, const config::Settings& settings,
@@ -26,27 +18,10 @@ updater::UsableServers usable_servers(const std::string& program, const config::
   std::vector<std::string> words{program,     "bundle",    "apply",
                                  "--dry-run", "--run-dir", settings.run_dir};
   if (!settings.config_file.empty()) words.push_back("--config=" + settings.config_file);
-  std::vector<char*> arguments;
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  const os::FileHandle output(memfd_create("probe", MFD_CLOEXEC));
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, output.get(), STDOUT_FILENO);
-  posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-  pid_t child = 0;
-  const bool runs = output && posix_spawn(&child, program.c_str(), &actions, nullptr,
-                                          arguments.data(), environ) == 0;
-  posix_spawn_file_actions_destroy(&actions);
-  if (!runs) return {};
-  const Instant deadline = os::steady_now() + kProbeTimeout;
-  while (waitpid(child, nullptr, WNOHANG) == 0) {
-    if (!cancellation.sleep(milliseconds(10)).ok() || os::steady_now() > deadline)
-      kill(child, SIGKILL);
-  }
-  std::string text(kMaxProbeOutputBytes, '\0');
-  text.resize(
-      static_cast<size_t>(std::max<ssize_t>(pread(output.get(), text.data(), text.size(), 0), 0)));
+  const std::string text =
+      os::ask_program(words, {.timeout = kProbeTimeout, .cancellation = &cancellation})
+          .value_or({})
+          .output;
   updater::UsableServers servers;
   for (const std::string_view line : split_nonempty(text, '\n')) servers.emplace(line);
   return servers;

@@ -1,37 +1,36 @@
-#include "services/client/engine/local_program.h"
+#include "platform/linux/os/local_program.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "platform/linux/os/cancellation.h"
-#include "platform/linux/os/file.h"
+#include "core/base/text.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/portable.h"
-#include "services/client/engine/archive_upload.h"
 
 #ifdef __APPLE__
 extern char** environ;
 #endif
 
-namespace es::client {
+namespace es::os {
 
 namespace {
 
-constexpr size_t kMaxProgramAnswerBytes = 1 << 20;
-constexpr unsigned kProgramPollIntervalUs = 5'000;
+constexpr size_t kMaxProgramAnswerBytes = 4 << 20;
+constexpr int kProgramPollIntervalMs = 5;
 
 struct ProgramPipe {
-  os::FileHandle reader;
-  os::FileHandle writer;
+  FileHandle reader;
+  FileHandle writer;
 };
 
-Result<ProgramPipe> open_program_pipe(os::Blocking reader, os::Blocking writer) {
+Result<ProgramPipe> open_program_pipe(Blocking reader, Blocking writer) {
   int ends[2];
-  if (pipe(ends) != 0) return os::os_error("cannot create a pipe");
-  return ProgramPipe{os::adopt(ends[0], reader), os::adopt(ends[1], writer)};
+  if (pipe(ends) != 0) return os_error("cannot create a pipe");
+  return ProgramPipe{adopt(ends[0], reader), adopt(ends[1], writer)};
 }
 
 // Appends what the pipe holds now. Returns false if `text` has become too long.
@@ -72,7 +71,7 @@ Result<int> spawn_program(const std::vector<std::string>& arguments, int input, 
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
   if (error == ENOENT) return not_found("cannot find " + arguments[0] + " in $PATH");
-  if (error != 0) return os::os_error("cannot execute " + arguments[0], error);
+  if (error != 0) return os_error("cannot execute " + arguments[0], error);
   return static_cast<int>(pid);
 }
 
@@ -84,25 +83,17 @@ int wait_for_program(int pid) {
   return WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal;
 }
 
-std::optional<std::string> output_of_program(const std::vector<std::string>& arguments) {
-  const Result<os::FileHandle> file = open_temporary_file();
-  if (!file.ok()) return std::nullopt;
-  const Result<int> pid = spawn_program(arguments, -1, file->get(), -1);
-  if (!pid.ok() || wait_for_program(*pid) != 0 || lseek(file->get(), 0, SEEK_SET) != 0)
-    return std::nullopt;
-  return os::read_rest(file->get(), arguments[0], 4 << 20).value_or("");
-}
-
 // The end of the process counts, and not that of its output: an agent that it has started may keep
 // the pipes open.
-Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments, std::string_view input,
-                                  Duration timeout) {
-  ES_TRY(ProgramPipe in, open_program_pipe(os::Blocking::kYes, os::Blocking::kNo));
-  ES_TRY(const ProgramPipe out, open_program_pipe(os::Blocking::kNo, os::Blocking::kYes));
-  ES_TRY(const ProgramPipe errors, open_program_pipe(os::Blocking::kNo, os::Blocking::kYes));
+Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments,
+                                  const ProgramRequest& request) {
+  const std::string_view input = request.input;
+  ES_TRY(ProgramPipe in, open_program_pipe(Blocking::kYes, Blocking::kNo));
+  ES_TRY(const ProgramPipe out, open_program_pipe(Blocking::kNo, Blocking::kYes));
+  ES_TRY(const ProgramPipe errors, open_program_pipe(Blocking::kNo, Blocking::kYes));
   if (write(in.writer.get(), input.data(), input.size()) != static_cast<ssize_t>(input.size()))
     return over_limit("the input for " + arguments[0] + " is too long");
-  in.writer = os::FileHandle();
+  in.writer = FileHandle();
   ES_TRY(const int pid,
          spawn_program(arguments, in.reader.get(), out.writer.get(), errors.writer.get()));
 
@@ -110,9 +101,12 @@ Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments, std
   bool has_ended = false;
   bool fits = true;
   int status = 0;
-  const Instant deadline = os::steady_now() + timeout;
-  while (!has_ended && fits && os::steady_now() < deadline) {
-    usleep(kProgramPollIntervalUs);
+  Status goes_on;
+  const Instant deadline = request.timeout ? steady_now() + *request.timeout : kNever;
+  while (!has_ended && fits && goes_on.ok() && steady_now() < deadline) {
+    pollfd pipes[] = {{out.reader.get(), POLLIN, 0}, {errors.reader.get(), POLLIN, 0}};
+    poll(pipes, 2, kProgramPollIntervalMs);
+    if (request.cancellation != nullptr) goes_on = request.cancellation->check();
     has_ended = waitpid(pid, &status, WNOHANG) != 0;
     fits = drain_pipe(out, answer.output) && drain_pipe(errors, answer.errors);
   }
@@ -120,12 +114,29 @@ Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments, std
     kill(pid, SIGKILL);
     wait_for_program(pid);
   }
-  if (!fits) return over_limit(arguments[0] + " has printed more than 1 MiB");
+  ES_CHECK(goes_on);
+  if (!fits) return over_limit(arguments[0] + " has printed more than 4 MiB");
   if (!has_ended)
-    return Error{Errc::kTimeout, arguments[0] + " has not answered within " +
-                                     std::to_string(timeout.ms() / 1000) + "s"};
+    return Error{Errc::kTimeout,
+                 arguments[0] + " has not answered within " +
+                     std::to_string(request.timeout.value_or(Duration()).ms() / 1000) + "s"};
   answer.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal;
   return answer;
 }
 
-}  // namespace es::client
+std::optional<std::string> output_of_program(const std::vector<std::string>& arguments) {
+  Result<ProgramAnswer> answer = ask_program(arguments);
+  if (!answer.ok() || answer->exit_code != 0) return std::nullopt;
+  return std::move(answer->output);
+}
+
+Result<std::string> run_commands(const std::vector<std::string>& commands) {
+  const std::string script =
+      "set -e; exec 2>&1; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" + joined_with(commands, "\n");
+  ES_TRY(ProgramAnswer answer, ask_program({"/bin/sh", "-c", script}));
+  if (answer.exit_code == 0) return std::move(answer.output);
+  const auto lines = split_nonempty(answer.output, '\n');
+  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
+}
+
+}  // namespace es::os

@@ -1,4 +1,4 @@
-#include "services/client/compose/yaml.h"
+#include "services/shared/yaml/yaml.h"
 
 #include <yaml.h>
 
@@ -13,7 +13,7 @@
 #include "core/base/utf8.h"
 #include "services/shared/json/json.h"
 
-namespace es::client::compose {
+namespace es::yaml {
 
 namespace {
 
@@ -265,4 +265,4 @@ std::string write_yaml(const Value& document) {
   return out;
 }
 
-}  // namespace es::client::compose
+}  // namespace es::yaml

@@ -1,0 +1,1 @@
+es_module(yaml DEPS base json LIBS tp_yaml)
