@@ -11,13 +11,14 @@ endforeach()
 
 # Each of these takes more than two seconds, and together they take twenty times as long as all others.
 set(slow_scenarios
-    ended_tasks_outside_task_limit forgotten_task_outlives_the_daemon full_nodes leader_down_mid_job_change leader_down_mid_restarts
-    restart_attempts_above_the_count rollback_past_replica_limit small_beside_a_failing_service split_batch
-    update_completes_beside_small_boards update_twice_beside_a_dead_board)
+    commands/split_batch outages/leader_down_mid_job_change outages/leader_down_mid_restarts placement/full_nodes
+    tasks/ended_tasks_outside_task_limit tasks/forgotten_task_outlives_the_daemon tasks/restart_attempts_above_the_count
+    tasks/small_beside_a_failing_service updates/rollback_past_replica_limit updates/update_completes_beside_small_boards
+    updates/update_twice_beside_a_dead_board)
 list(TRANSFORM slow_scenarios REPLACE ".+" "tests/scenario/cluster/\\0.txt")
 set(simulation USES background NEEDS build.simulator COMMAND)
 foreach(grammar raft cluster)
-  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
+  file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
   list(REMOVE_ITEM files ${slow_scenarios})
   es_test(scenario.${grammar} ${simulation} ${programs}/scenario ${grammar} ${files})
 endforeach()

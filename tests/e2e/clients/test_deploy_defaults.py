@@ -1,4 +1,4 @@
-"""A deploy does what was asked, and nothing else. The leader's rules are in tests/scenario/cluster/stack_*.txt."""
+"""A deploy does what was asked, and nothing else. The leader's rules are in tests/scenario/cluster/releases."""
 import json
 
 import pytest

@@ -1,4 +1,4 @@
-"""The commands around a release, with real daemons. The leader's rules are in tests/scenario/cluster/stack_*.txt."""
+"""The commands around a release, with real daemons. The leader's rules are in tests/scenario/cluster/releases."""
 import json
 import signal
 import subprocess

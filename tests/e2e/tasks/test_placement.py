@@ -1,6 +1,6 @@
 """Unequal boards: the dry run, a move that makes room, and the advice of `status`.
 
-The rules are in tests/scenario/cluster/{placement,room}_*.txt.
+The rules are in tests/scenario/cluster/placement.
 """
 import json
 

@@ -2,6 +2,7 @@
 
 docs/guide/reference/service-flags.md is made from the tables below. ES_REWRITE=1 updates it.
 """
+import glob
 import os
 import re
 import shlex
@@ -153,7 +154,8 @@ def test_document(lab):
     rows = {flag.split()[0]: "works" for flag, _, _ in CONTAINER_FLAGS}
     rows |= {flag.split()[0]: verdict for flag, _, verdict in REFUSED_FLAGS}
     for flag, _, scenario in ORCHESTRATION_FLAGS:
-        assert "expect" in read(f"tests/scenario/cluster/{scenario}.txt")
+        (path,) = glob.glob(f"tests/scenario/cluster/*/{scenario}.txt", root_dir=ROOT)
+        assert "expect" in read(path)
         rows[flag.split()[0]] = "works"
     for script, flags in TESTED_ELSEWHERE.items():
         for flag in flags.split():
