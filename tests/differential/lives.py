@@ -113,9 +113,18 @@ class Life:
         finally:
             self.side.first.es("node", "update", "--availability", "active", board.name)
 
+    def redeploy_after_rollback(self) -> None:
+        """Two crashes undo a release on trial, and with it the number of replicas. Compose undoes nothing."""
+        if isinstance(self.side, Compose) or self.side.is_busy():
+            return
+        wanted = sum(one["Spec"]["Mode"]["Replicated"]["Replicas"] for one in self.side.first.get("/services"))
+        if wanted > sum(self.replicas.values()):
+            self.deploy()
+
     def markers(self, new: int) -> Markers:
         """Returns the markers that each service shows, and then has one of its containers write a new one into each mount."""
         def look() -> tuple[Markers, list[Any]] | None:
+            self.redeploy_after_rollback()
             containers, found = self.side.containers(), {}
             if self.side.is_busy() or len(containers) != sum(self.replicas.values()):
                 return None
