@@ -61,9 +61,6 @@ ROWS = (
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
         "[the host's network, or a list of peers](../run/networks.md#multicast-and-ros-2).",
         "The networks are routed between the boards, and have no common link."),
-    Row(r"datagram that fills a frame through another board: arrives \| is lost",
-        "A datagram of more than 1,422 bytes that must not be fragmented reaches only a task on [the board that it was sent to]"
-        "(../run/networks.md#large-datagrams).", "The tunnel between the boards needs 50 bytes of each packet."),
     Row(r"datagram of a greeted device: is lost \| arrives|source of a late datagram: another port \| where it was asked",
         "A new task that sends first from its published UDP port keeps that port, and its device reaches it. With Docker, it may not.",
         "A board forgets the flows of a task that it has removed, so they cannot occupy the port."),

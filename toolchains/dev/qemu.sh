@@ -31,7 +31,7 @@ source toolchains/dev/debian.bash
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
 test=${1:-smoke}
 shift || true
-[[ $test == large_pages || -f tests/qemu/test_$test.py || -f tests/qemu/in_guest/test_$test.py ]] || die "unknown test '$test'; see ./dev qemu --help"
+[[ -f tests/qemu/test_$test.py || -f tests/qemu/in_guest/test_$test.py ]] || die "unknown test '$test'; see ./dev qemu --help"
 architectures=(arm64 armhf)
 case ${1:-} in
   aarch64) architectures=(arm64); set -- -k "$@" ;;
@@ -63,8 +63,7 @@ case $test in
   large_pages) # The processor of a Pi 3 has no such pages.
     prepare_guests arm64
     ES_SYSTEM_aarch64=$(debian_system "$board_suite" arm64 linux-image-arm64-16k base-files busybox-static tiny-initramfs)
-    export ES_QEMU_CPU=cortex-a76
-    test=smoke
+    export ES_SYSTEM_aarch64 ES_QEMU_CPU=cortex-a76
     set -- -k aarch64 "$@"
     ;;
   power_cuts) # each board gets an image with the other's busybox

@@ -247,23 +247,6 @@ void add_dnat(const Table& table) {
     from_node.add(from_node.rule().daddr(address).vmap_daddr(kVipMap));
 }
 
-// Lets the node split a task's datagram that turns out to need the tunnel. Linux forbids that by default, so
-// the first large answer to each client of another node would be lost.
-void add_fragmentation(const Table& table) {
-  if (table.family != Family::kIpv4 || table.rules.nodes.empty()) return;
-  const Chain chain =
-      table.add_chain("large_datagrams", {"filter", nft::Hook::kPreRouting, kDstNatPriority + 10});
-  const auto large = [&] {
-    return chain.rule()
-        .length_above(table.rules.tunnel_mtu)
-        .l4proto(IPPROTO_UDP)
-        .iifname(kTaskDevicePrefix);
-  };
-  chain.add(large().ct_mark_any(kReturnMark).allow_fragments());
-  for (const IpRange& range : table.of_family(table.rules.ingress))
-    chain.add(large().daddr(range).allow_fragments());
-}
-
 // Marks connections from other nodes, so that their replies return through the same node.
 void add_return_paths(const Table& table) {
   if (!table.rules.keeps_sources.contains(table.family)) return;
@@ -425,7 +408,6 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
     add_snat(table);
     add_snat_to_node(table);
     add_return_paths(table);
-    add_fragmentation(table);
   }
   return messages;
 }

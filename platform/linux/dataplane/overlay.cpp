@@ -207,6 +207,13 @@ void Overlay::add_routes() {
     record_error(routes_.request(std::move(messages), "cannot route to tasks on other nodes"));
 }
 
+// Neither a client nor a task knows that a published port leads through the tunnel, and Linux forbids the
+// fragmentation of its datagrams. So these routes take a full frame, and the tunnel's own packet is split.
+Message Overlay::for_clients(Message route, const IpAddress& destination) const {
+  if (destination.family != Family::kIpv4) return route;
+  return with_locked_mtu(std::move(route), link_mtu());
+}
+
 void Overlay::add_peer(const wire::PeerRecord& peer, std::vector<Message>& messages) {
   for (const wire::Endpoint* task : names_.tasks_on(peer.id)) new_tasks_.insert(task->id);
   const auto ip = parse_ipv4(peer.ip);
@@ -215,7 +222,7 @@ void Overlay::add_peer(const wire::PeerRecord& peer, std::vector<Message>& messa
   messages.push_back(add_fdb_entry(device_, mac, *ip));
   for (const IpAddress& address : addresses_of(peer.address, peer.ipv6_prefix)) {
     messages.push_back(add_neighbour(device_, address, mac));
-    messages.push_back(add_route(device_, address));
+    messages.push_back(for_clients(add_route(device_, address), address));
   }
 }
 
@@ -228,10 +235,13 @@ void Overlay::add_routes(const wire::Endpoint& task, std::vector<Message>& messa
   };
   for (const NetworkAddress& one : task.addresses) {
     for (const IpAddress& address : addresses_of(one)) {
-      if (one.is_encrypted)
+      if (one.is_encrypted) {
         encrypted_.add(task.node, address);
-      else if (has_tunnel)
-        messages.push_back(add_tunnel_route(device_, address, node(address.family)));
+      } else if (has_tunnel) {
+        Message route = add_tunnel_route(device_, address, node(address.family));
+        messages.push_back(is_shared(one) ? std::move(route)
+                                          : for_clients(std::move(route), address));
+      }
     }
   }
 }
@@ -271,7 +281,7 @@ void Overlay::reconcile_return_paths() {
       // A kernel without routing rules has only one table, where this route would replace the
       // default one. The other nodes masquerade their clients for it.
       if (added.ok() || added.error().code == Errc::kConflict)
-        routes.push_back(add_return_route(device_, node));
+        routes.push_back(for_clients(add_return_route(device_, node), node));
       else if (added.error().code != Errc::kUnsupported)
         record_error(added);
     }

@@ -80,6 +80,7 @@ class Overlay {
   void open();
   void close();
   void add_routes();
+  Message for_clients(Message route, const IpAddress& destination) const;
   void add_peer(const wire::PeerRecord& peer, std::vector<Message>& messages);
   void add_routes(const wire::Endpoint& task, std::vector<Message>& messages);
   void reconcile_encryption();

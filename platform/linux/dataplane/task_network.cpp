@@ -140,7 +140,7 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
                                      overlay_.mtu_of(one.network)));
       }
     }
-    // The client of a published port may be behind the tunnel. The firewall makes packets of IPv4 fit
+    // The client of a published port may be behind the tunnel. The node makes packets of IPv4 fit
     // there, but no router may split those of IPv6.
     messages.push_back(
         add_default_route(device, gateway, default_source, is_ipv4 ? 0 : overlay_.mtu()));

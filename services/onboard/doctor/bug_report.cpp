@@ -111,11 +111,8 @@ schema::Overview without_task_texts(schema::Overview overview) {
 
 std::string collected_text() {
   const Result<os::ProgramAnswer> answer = os::ask_program({"/bin/sh", "-c", kCollectScript});
-  if (!answer.ok())
-    return "
-           " + answer.error().message + "
-           ";
-        std::string text;
+  if (!answer.ok()) return "\n" + answer.error().message + "\n";
+  std::string text;
   bool is_log = false;
   for (const std::string_view line : split_nonempty(answer->output, '\n')) {
     if (line.starts_with("## ")) is_log = line == "## Log of the daemon";

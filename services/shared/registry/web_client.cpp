@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/amount.h"
 #include "core/base/base64.h"
 #include "core/base/text.h"
 

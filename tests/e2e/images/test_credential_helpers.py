@@ -62,7 +62,7 @@ def test_pass(lab, password_store):
     ("script", 'echo "$1 $(cat) is locked"; exit 1', "get https://index.docker.io/v1/ is locked"),
     ("script", """echo '{"Secret": "hush"}'; exit 3""", "exit code 3"),
     ("script", "echo hush", "is not JSON"),
-    ("script", "exec yes hush", "more than 1 MiB")])
+    ("script", "exec yes hush", "more than 4 MiB")])
 def test_failure_is_one_warning(lab, name, script, reason):
     configure(lab, script, credsStore=name)
     path = lab.write("public.yaml", "services: {a: {image: busybox}, b: {image: busybox}}")

@@ -110,13 +110,13 @@ def test_each_address_has_a_broadcast_address(lab):
     assert second["broadcast"] != second["local"]
 
 
-def test_a_full_datagram_arrives_on_the_same_board_and_tcp_fits_the_tunnel(lab):
+def test_a_full_datagram_arrives_and_tcp_fits_the_tunnel(lab):
     task = create(lab, "-p", "162:162/udp", "-p", "8080:80")
     with device_socket(lab) as device, task_socket(lab["w1"], task, 162) as server:
-        for board, size in ((lab["w1"], 1472), (lab["m1"], 1422)):
+        for board in lab.boards.values():
             wait_for("a short datagram", lambda board=board: source_seen(device, (board.ip, 162), server))
-            device.sendto(bytes(size), (board.ip, 162))
-            assert len(server.recv(9999)) == size
+            device.sendto(bytes(1472), (board.ip, 162))
+            assert len(server.recv(9999)) == 1472
     with socket_in(lab["w1"], task, socket.SOCK_STREAM) as listener:
         listener.bind(("", 80))
         listener.listen()
@@ -129,15 +129,15 @@ def test_a_full_datagram_arrives_on_the_same_board_and_tcp_fits_the_tunnel(lab):
 
 
 @pytest.mark.parametrize("source", ["", ",source=keep"])
-def test_a_full_answer_leaves_its_board_whole_and_is_not_lost_in_the_tunnel(lab, source):
+def test_a_full_answer_arrives_whole_through_each_board(lab, source):
     """A boot loader cannot join fragments. The first answer through another board counts, because nobody repeats it."""
     task = create(lab, "-p", f"published=69,target=69,protocol=udp{source}")
-    for board, is_split in ((lab["w1"], False), (lab["m1"], True)):
+    for board in lab.boards.values():
         with device_socket(lab) as device, task_socket(lab["w1"], task, 69) as server:
             device.setsockopt(socket.IPPROTO_IP, IP_RECVFRAGSIZE, 1)
             server.sendto(bytes(1472), wait_for("a request", lambda board=board: source_seen(device, (board.ip, 69), server)))
             answer, fragment_sizes, _, sender = device.recvmsg(2000, 99)
-            assert (len(answer), bool(fragment_sizes), sender) == (1472, is_split, (board.ip, 69))
+            assert (len(answer), fragment_sizes, sender) == (1472, [], (board.ip, 69))
 
 
 def test_the_host_name_the_default_source_and_the_ports_have_one_address(lab):

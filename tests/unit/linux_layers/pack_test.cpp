@@ -94,7 +94,8 @@ TEST_CASE("the files of a pack without attributes have an empty list of them") {
   StoredLayers layers;
   if (!can_mount(layers)) return;
   with_root(layers, {layers.add(files_of({1}).finish(), kMounted)}, [](const std::string& root) {
-    for (const std::string& name : os::list_names(root).value())
+    const std::vector<std::string> names = os::list_names(root).value();
+    for (const std::string& name : names)
       CHECK(llistxattr((root + "/" + name).c_str(), nullptr, 0) >= 0);
   });
 }

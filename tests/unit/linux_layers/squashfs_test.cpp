@@ -125,7 +125,7 @@ void check_random_layers(uint64_t first_seed, uint64_t count) {
     const auto expected =
         describe(layers.store.layers_dir() + "/" + LayerStore::layer_name(diff_id));
     const std::string point = layers.directory.path() + "/point";
-    const auto mount = PackMount::mount(layers.pack_path(diff_id), point);
+    const auto mount = PackMount::mount(layers.pack_path(diff_id), point, [] { return false; });
     REQUIRE_MESSAGE(mount.ok(), mount.error().message);
     CHECK((describe(point + "/tree") == expected));
     if (!has_unsquashfs) continue;
@@ -149,7 +149,7 @@ TEST_CASE("slow: the kernel reads full blocks that end at any offset in a page")
   const std::string content(4096 * kPackBlockBytes, 'x');
   const std::string diff_id = layers.add(TarBuilder().file("file", content).finish());
   const std::string point = layers.directory.path() + "/point";
-  const auto mount = PackMount::mount(layers.pack_path(diff_id), point);
+  const auto mount = PackMount::mount(layers.pack_path(diff_id), point, [] { return false; });
   CHECK((os::read_file(point + "/tree/file", content.size()).value_or("") == content));
 }
 

@@ -137,6 +137,14 @@ Message add_route(int device, const IpRange& range, const IpAddress& gateway,
   return message;
 }
 
+Message with_locked_mtu(Message route, uint32_t mtu) {
+  route.add_nested(RTA_METRICS, [&] {
+    route.add_number(RTAX_LOCK, uint32_t{1} << RTAX_MTU);
+    route.add_number(RTAX_MTU, mtu);
+  });
+  return route;
+}
+
 Message add_shadowed_route(int device, const IpRange& range) {
   constexpr uint32_t kShadowedMetric = 65'535;
   rtmsg header = route_header(range.first.family, RT_SCOPE_LINK);

@@ -61,6 +61,8 @@ Message add_fdb_entry(int device, const Mac& mac, uint32_t address);
 Message remove_fdb_entry(int device, const Mac& mac, uint32_t address);
 // A host route through a node in the tunnel.
 Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node);
+// Gives a new route an MTU that may exceed that of its device, and that the kernel never lowers.
+Message with_locked_mtu(Message route, uint32_t mtu);
 // The default route. There must be a route to the gateway. `source`: the preferred source address;
 // nothing: the first one of the device. `mtu`: as above.
 Message add_default_route(int device, const IpAddress& gateway,

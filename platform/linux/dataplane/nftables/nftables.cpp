@@ -30,8 +30,6 @@ constexpr uint32_t kIpv6Source = 8;
 // Offsets from the start of the UDP header (RFC 768), which VXLAN follows (RFC 7348 §5).
 constexpr uint32_t kVxlanVni = 8 + 4;
 constexpr uint32_t kVxlanInnerDestinationMac = 8 + 8;
-constexpr uint32_t kIpv4Length = 2;
-constexpr uint32_t kIpv4FragmentOffset = 6;
 constexpr uint32_t kIpv4Checksum = 10;
 constexpr uint32_t kTcpFlags = 13;  // RFC 9293 §3.1
 constexpr uint32_t kTcpChecksum = 16;
@@ -213,25 +211,6 @@ Rule& Rule::tcp_mss_clamp(uint16_t bytes) {
     add_u32(message_, NFTA_EXTHDR_OFFSET, 2);
     add_u32(message_, NFTA_EXTHDR_LEN, sizeof wanted);
   });
-}
-
-Rule& Rule::length_above(uint16_t bytes) {
-  ES_ASSERT(family_ == Family::kIpv4);
-  const uint16_t limit = htons(bytes);
-  return load_payload(NFT_PAYLOAD_NETWORK_HEADER, kIpv4Length, sizeof limit, kRegister)
-      .cmp(NFT_CMP_GT, bytes_of(limit));
-}
-
-Rule& Rule::allow_fragments() {
-  ES_ASSERT(family_ == Family::kIpv4);
-  const uint16_t none = 0;
-  return immediate(bytes_of(none))
-      .add("payload", {{NFTA_PAYLOAD_SREG, kRegister},
-                       {NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER},
-                       {NFTA_PAYLOAD_OFFSET, kIpv4FragmentOffset},
-                       {NFTA_PAYLOAD_LEN, sizeof none},
-                       {NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET},
-                       {NFTA_PAYLOAD_CSUM_OFFSET, kIpv4Checksum}});
 }
 
 Rule& Rule::icmp_echo_request(uint32_t packet_bytes) {

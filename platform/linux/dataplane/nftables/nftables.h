@@ -70,9 +70,6 @@ class Rule {
   Rule& tcp_flags_syn();
   // tcp flags & syn != 0 tcp option maxseg size set BYTES. The kernel only ever lowers that option.
   Rule& tcp_mss_clamp(uint16_t bytes);
-  // ip length > BYTES, and ip frag-off set 0. Only for IPv4, and after the packet is reassembled.
-  Rule& length_above(uint16_t bytes);
-  Rule& allow_fragments();
   // icmp type echo-request meta length BYTES. Only for IPv4.
   Rule& icmp_echo_request(uint32_t packet_bytes);
   // ip saddr set ADDRESS, ip daddr set ADDRESS: NAT without conntrack. Only for IPv4.
