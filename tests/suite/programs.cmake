@@ -8,6 +8,8 @@ list(TRANSFORM units REPLACE "/.*" "")
 foreach(unit ${units})
   es_test(unit.${unit} NEEDS build.units tools.docker COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
 endforeach()
+# It counts the passes that could follow all writes to the disk, and those of other tests would be too many.
+set_tests_properties(unit.linux_mirrors PROPERTIES RUN_SERIAL TRUE)
 
 # Each of these takes more than two seconds, and together they take twenty times as long as all others.
 set(slow_scenarios
