@@ -241,6 +241,8 @@ Status TaskNetwork::install_all() {
     static_addresses.emplace(source.address, source.local_task);
   task_routes_.set_static_addresses(std::move(static_addresses));
   if (has_state_) ES_CHECK(install_routes());
+  // The tunnel's MTU is known only now that its device exists.
+  if (installed_->tunnel_mtu != overlay_.mtu()) ES_CHECK(install_rules());
   // After a restart, it is not yet known whether tasks still need what the earlier daemon has enabled.
   return forwarding_.start(names_.names().has_ipv6_tasks() ||
                            (!has_state_ && forwarding_.owns_ipv6()));
