@@ -63,13 +63,13 @@ def stop(program, sig=signal.SIGKILL):
     program.wait()
 
 
-def output_of(client, *args):
+def output_of(client, *args, timeout=20):
     """Runs a job with `board.es` or `board.docker`, and returns its lines. `args` follow `service create`."""
     board = client.__self__
     job = client("service", "create", "-d", "--mode", "replicated-job", "--restart-condition", "none", *args)
     (status,) = wait_for("the end of the job", lambda: [
         task["Status"] for task in board.tasks(job)
-        if task["Status"]["State"] in ("complete", "failed", "rejected")])
+        if task["Status"]["State"] in ("complete", "failed", "rejected")], timeout)
     lines = board.call("service", "logs", "--raw", job).stdout.splitlines()
     board.es("service", "rm", job)
     return lines + ([status["Err"]] if "Err" in status else [])

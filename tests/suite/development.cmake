@@ -46,6 +46,7 @@ foreach(unit cli daemon distribution gossip growth linux_layers linux_mirrors li
   es_test(unit.${unit}.slow FIRST USES background NEEDS build.units
           COMMAND ${programs}/unit_${unit} --test-case=slow:* --source-file-exclude=*/stalled_disk_test.cpp)
 endforeach()
+set_tests_properties(unit.linux_mirrors.slow PROPERTIES RUN_SERIAL TRUE) # as unit.linux_mirrors
 # A lab that starts meanwhile would copy the loop mounts of these cases, and keep them busy.
 es_test(unit.linux_mirrors.stalled_disk ALONE NEEDS build.units
         COMMAND ${programs}/unit_linux_mirrors --test-case=slow:* --source-file=*/stalled_disk_test.cpp)

@@ -60,7 +60,8 @@ def test_many_files(lab, board):
     assert loaded.returncode == 0, loaded.stderr
     last = FILE_COUNT - 1
     script = f"find /modules -type f | wc -l; cat /modules/{last % 3}/{last * 2654435761 % 2**32:x}-*; echo"
-    assert output_of(board.es, "many:1", "sh", "-c", script) == [str(FILE_COUNT), f"{last:06}"]
+    # The kernel takes some 20 s of a core to decompress the tables for so many lookups.
+    assert output_of(board.es, "many:1", "sh", "-c", script, timeout=120) == [str(FILE_COUNT), f"{last:06}"]
 
 
 def test_concurrent_pulls_with_many_attributes(lab, board):

@@ -12,7 +12,7 @@ def board(lab):
 
 
 @pytest.mark.parametrize("stack, volumes, refusal", [("new", ["vpn:/vpn"], ""), ("stateless", [], ""),
-                                                     ("named", ["vpn:/vpn"], "volume move"), ("anonymous", ["/vpn"], "service rm")])
+                                                     ("named", ["vpn:/vpn"], "volume move"), ("anonymous", ["/vpn"], "volume move")])
 def test_guest_keeps_its_data(lab, board, stack, volumes, refusal):
     def deploy(**services):
         path = lab.write("compose.yaml", json.dumps({"services": services, "volumes": {"vpn": {}}}))
