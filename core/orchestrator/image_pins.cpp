@@ -69,6 +69,21 @@ void set_awaited_pin(Draft& draft, const StackRelease& release, size_t index) {
   if (changed != *service) draft.put(std::move(changed));
 }
 
+void await_pin(Draft& draft, Service service, PinRule rule) {
+  const std::string& image = service.spec.task->container.image;
+  if (image.find('@') != image.npos) return;
+  service.awaited_pin = AwaitedPin{image, rule};
+  draft.put(std::move(service));
+}
+
+void await_missing_pins(Draft& draft) {
+  const state::ImageCatalog loaded(draft.base());
+  for (const Ref<Service>& service : draft.services()) {
+    if (loaded.find(ImagePin::parse(service->spec.task->container.image).name).empty())
+      await_pin(draft, *service, PinRule::kIfAlike);
+  }
+}
+
 StackRelease with_present_pins(const Draft& draft, StackRelease release) {
   for (size_t i = 0; i < std::min(release.plans.size(), release.services.size()); ++i) {
     ServiceSpec& spec = release.services[i];

@@ -12,6 +12,13 @@ namespace es::orchestrator {
 // Stores the PinRule of the release's service `index`, if that service exists.
 void set_awaited_pin(state::Draft& draft, const StackRelease& release, size_t index);
 
+// Lets the service await a pin, unless its image has a digest.
+void await_pin(state::Draft& draft, Service service, PinRule rule);
+
+// Call this when the cluster reaches kSlotVersionLevel. A lower level does not store why a service has no
+// digest, so each gets the build that it runs.
+void await_missing_pins(state::Draft& draft);
+
 // A service may have been pinned while the lookups of this release were under way. It keeps that pin.
 StackRelease with_present_pins(const state::Draft& draft, StackRelease release);
 

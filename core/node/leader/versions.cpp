@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/model/label_registry.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/wire/codec.h"
 
@@ -79,6 +80,8 @@ void raise_feature_level(state::Draft& draft, uint32_t own_level) {
   Cluster cluster = *before;
   cluster.feature_level = level;
   draft.put(std::move(cluster));
+  if (before->feature_level < kSlotVersionLevel && level >= kSlotVersionLevel)
+    orchestrator::await_missing_pins(draft);
 }
 
 }  // namespace es::node

@@ -9,6 +9,7 @@
 #include "core/node/manager/replica.h"
 #include "core/node/membership/local_membership.h"
 #include "core/orchestrator/channels.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/survivors.h"
 #include "core/wire/codec.h"
@@ -25,6 +26,7 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
   Cluster cluster = *draft.cluster();
   cluster.restored_at = restored_at;
   cluster.is_restoring = true;
+  if (cluster.feature_level < kSlotVersionLevel) orchestrator::await_missing_pins(draft);
   cluster.feature_level = kFeatureLevel;
   cluster.upgrade = {};  // the boards may have carried out later orders
   cluster.reboot = {};

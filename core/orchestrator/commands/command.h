@@ -22,8 +22,11 @@ namespace es::orchestrator {
 
 struct CreateService {
   ServiceSpec spec;
+  bool awaits_pin = false;  // The client has asked for the image's digest, and got none.
 
-  static constexpr auto kFields = field_list(field(1, "Spec", &CreateService::spec));
+  static constexpr auto kFields =
+      field_list(field(1, "Spec", &CreateService::spec),
+                 field(2, "AwaitsPin", &CreateService::awaits_pin, since(13)));
   bool operator==(const CreateService&) const = default;
 };
 
@@ -31,11 +34,13 @@ struct UpdateService {
   ServiceId id;
   Version version;  // that the update is based on
   ServiceSpec spec;
-  bool rollback = false;  // go back to the previous spec; `spec` is ignored
+  bool rollback = false;    // go back to the previous spec; `spec` is ignored
+  bool awaits_pin = false;  // This is as in CreateService.
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &UpdateService::id), field(2, "Version", &UpdateService::version),
-      field(3, "Spec", &UpdateService::spec), field(4, "Rollback", &UpdateService::rollback));
+      field(3, "Spec", &UpdateService::spec), field(4, "Rollback", &UpdateService::rollback),
+      field(5, "AwaitsPin", &UpdateService::awaits_pin, since(13)));
   bool operator==(const UpdateService&) const = default;
 };
 

@@ -385,7 +385,10 @@ Result<CommandResult> create_single_service(const CreateService& command, state:
                                             const CommandContext& context) {
   ES_CHECK(check_shared_network(draft, command.spec));
   ES_CHECK(check_only_follower(draft, command.spec));
-  return create_service(command, draft, context);
+  ES_TRY(CommandResult result, create_service(command, draft, context));
+  if (command.awaits_pin)
+    await_pin(draft, *draft.service_by_name(command.spec.name), PinRule::kFirstTask);
+  return result;
 }
 
 }  // namespace

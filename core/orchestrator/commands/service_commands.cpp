@@ -22,6 +22,7 @@
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/deploy_outcome.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/trial.h"
 #include "core/orchestrator/scheduled_job.h"
@@ -280,7 +281,11 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
              !releases.empty() && is_under_way(releases.back()->phase)) {
     result.warnings.push_back("a release of its stack is under way, and may undo this change");
   }
+  const bool is_same_image = after.spec.task->container.image == before->spec.task->container.image;
   draft.put(std::move(after));
+  if (command.awaits_pin)
+    await_pin(draft, *draft.service(command.id),
+              is_same_image ? PinRule::kIfAlike : PinRule::kFirstTask);
   if (!command.rollback) remove_unused_versions(draft);
   return result;
 }

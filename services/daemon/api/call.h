@@ -11,6 +11,7 @@
 #include "core/base/log.h"
 #include "core/base/result.h"
 #include "services/daemon/api/backends.h"
+#include "services/daemon/api/failed_lookups.h"
 #include "services/daemon/api/streams/event_log.h"
 #include "services/shared/http/responder.h"
 #include "services/shared/json/json.h"
@@ -27,10 +28,11 @@ struct Extension;
 
 class Call : public Backends {
  public:
-  Call(const Backends& backends, EventLog& event_log, http::Request received,
-       http::Responder client)
+  Call(const Backends& backends, EventLog& event_log, FailedLookups& lookups,
+       http::Request received, http::Responder client)
       : Backends(backends),
         events(event_log),
+        failed_lookups(lookups),
         request(std::move(received)),
         responder(std::move(client)) {}
 
@@ -76,6 +78,7 @@ class Call : public Backends {
   }
 
   EventLog& events;
+  FailedLookups& failed_lookups;
   http::Request request;
   http::Responder responder;
   std::vector<std::string> arguments;

@@ -128,7 +128,7 @@ const Route* DockerApi::route(Call& call, std::string_view path) const {
 std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
                                                   const http::Responder& responder) {
   const auto path = without_version(head.target.path);
-  const auto call = std::make_shared<Call>(backends_, events_, head, responder);
+  const auto call = std::make_shared<Call>(backends_, events_, failed_lookups_, head, responder);
   const Route* found = path.ok() ? route(*call, *path) : nullptr;
   if (found == nullptr || found->stream == nullptr) return nullptr;
   auto sink = found->stream(call);
@@ -141,8 +141,8 @@ void DockerApi::handle(http::Request request, http::Responder responder) {
 }
 
 void DockerApi::handle_if(http::Request request, http::Responder responder, const Admit& admit) {
-  const auto call =
-      std::make_shared<Call>(backends_, events_, std::move(request), std::move(responder));
+  const auto call = std::make_shared<Call>(backends_, events_, failed_lookups_, std::move(request),
+                                           std::move(responder));
   ES_REPLY_TRY(const auto path, call, without_version(call->request.target.path));
   // Without the query and the body, which may have secrets.
   log_.debug("request", {{"method", call->request.method}, {"path", path}});

@@ -33,6 +33,7 @@ class DockerApi : public http::Handler {
 
   const Backends backends_;
   EventLog events_;
+  FailedLookups failed_lookups_;
   Extension* const extension_;
   const Logger log_;
   std::vector<Route> routes_;

@@ -8,10 +8,11 @@ import tarfile
 
 import pytest
 
-from lib.archives import archive_of_layers, busybox_layer, digest, gzip_layer, member, tar_of
+from lib.archives import archive_of_layers, busybox_layer, config_and_manifest, digest, gzip_layer, member, tar_of
 from lib.backups import back_up, key_flags, restore
 from lib.card import cut_power, mount_card
 from lib.lab import Lab
+from lib.scripted_registry import ScriptedRegistry
 from lib.upgrades import UPGRADE_TIMEOUT, Builds, board_on_trial, released_program, upgrade_state
 from lib.waiting import wait_for
 
@@ -137,6 +138,27 @@ def test_upgrade_keeps_both_releases(site):
     expect_page(manager, "first")
     wait_for("the end of the old store", lambda: not any(map(old_files, site.boards.values())), 90, 0.5)
     expect_whole_image(manager, "second")
+
+
+def test_upgrade_pins_the_build_that_runs(site):
+    """No deploy is needed for that, and the task keeps running. The tag has moved meanwhile."""
+    registry, layer = ScriptedRegistry(site, 6000), busybox_layer(site)
+
+    def push(build):
+        config, manifest = config_and_manifest([layer], {"Env": [f"BUILD={build}"], "Cmd": ["sleep", "1d"]})
+        return registry.publish("db", manifest, config, layer[0]), digest(manifest)
+
+    image, pin = push("first")
+    manager = site.form(("m1",), with_image=False, flags=("--insecure-registry", registry.address))
+    manager.es("service", "create", "--name", "db", "--init", "--no-resolve-image", image)
+    tasks = [task["ID"] for task in manager.running("db")]
+    push("second")
+    install(manager)
+    site.binary = site.new
+    wait_for("the pin", lambda: manager.get("/services/db")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] == f"{image}@{pin}", 60)
+    assert [task["ID"] for task in manager.running("db")] == tasks
+    reboot(manager)
+    assert wait_for("the task", lambda: manager.call("exec", "db", "sh", "-c", "echo $BUILD").stdout.strip(), 60) == "first"
 
 
 def test_failed_trial_keeps_each_image(site):

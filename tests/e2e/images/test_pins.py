@@ -66,6 +66,29 @@ def test_failed_lookup(lab):
     assert build == "busy1"
 
 
+@pytest.mark.parametrize("client", ["es", "docker"])
+def test_failed_lookup_of_a_single_service(lab, client):
+    """The client sends the same as with --no-resolve-image, which stays unpinned."""
+    run = getattr(lab["m1"], client)
+
+    def while_busy(tag, *command):
+        image, pin = push(lab, tag, 1)
+        lab.fake.reset()
+        refusals = [429]
+        lab.fake.script = lambda request: refusals and request.respond(refusals.pop(), headers={"Retry-After": 3600})
+        run("service", *command, image, *([f"{client}_app"] if command[0] == "update" else []))
+        assert not refusals
+        wait_for("the pin", lambda: image_of(lab, client) == f"{image}@{pin}", 60)
+        return image
+
+    options = ("-d", "--init", "--constraint", "node.hostname==m1")
+    image = while_busy(f"{client}-first", "create", *options, "--name", f"{client}_app")
+    run("service", "create", *options, "--no-resolve-image", "--name", f"{client}-free_app", image)
+    lab["m1"].wait_running(f"{client}-free_app", 1)
+    while_busy(f"{client}-second", "update", "-d", "--image")
+    assert image_of(lab, f"{client}-free") == image
+
+
 def test_service_without_a_digest(lab):
     """It stays so while the deploy asks for that. Then it gets the build that it runs, also in its earlier releases."""
     image, pin = push(lab, "old", 1)

@@ -128,10 +128,13 @@ void pull_image(const CallPtr& call) {
 
 void resolve_name(const CallPtr& call) {
   ES_REPLY_TRY(const RegistryLogin login, call, login_of(*call, call->argument(0)));
-  look_up_image(call, call->argument(0), login,
-                Call::then<ports::RegistryEntry>(call, [call](const auto& entry) {
-                  call->reply(distribution_document(entry));
-                }));
+  look_up_image(call, call->argument(0), login, [call](const Result<ports::RegistryEntry>& entry) {
+    const std::string image = images::familiar_reference(call->argument(0)).value_or("");
+    call->failed_lookups.forget(image);
+    if (entry.ok()) return call->reply(distribution_document(*entry));
+    if (entry.error().code != Errc::kUnsupported) call->failed_lookups.add(image);
+    call->fail(entry.error());
+  });
 }
 
 // Clients ask this before they create a service. They pin the digest, and take the platforms.

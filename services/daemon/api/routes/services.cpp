@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/feature_level.h"
 #include "services/daemon/api/backends.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/service_request.h"
@@ -18,6 +19,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/streams/list_response.h"
 #include "services/daemon/api/views.h"
+#include "services/shared/images/reference.h"
 #include "services/shared/json/lenient.h"
 
 namespace es::daemon::api {
@@ -100,6 +102,12 @@ Json warnings_document(std::vector<std::string> warnings, const CommandResult& r
   return warnings.empty() ? Json() : Json(warnings);
 }
 
+bool awaits_pin(const Call& call, const ServiceSpec& spec) {
+  const auto image = images::familiar_reference(spec.task->container.image);
+  return image.ok() && call.failed_lookups.forget(*image) &&
+         call.cluster.tables()->feature_level() >= kSlotVersionLevel;
+}
+
 void create_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
@@ -111,7 +119,8 @@ void create_service(const CallPtr& call) {
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   ES_REPLY_CHECK(call, orchestrator::validate(spec));
   auto warnings = warnings_of(*call, unknown, nullptr, spec);
-  submit_then(call, orchestrator::CreateService{std::move(spec)},
+  const bool awaits = awaits_pin(*call, spec);
+  submit_then(call, orchestrator::CreateService{std::move(spec), awaits},
               [call, warnings = std::move(warnings)](const CommandResult& result) {
                 call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}},
                             201);
@@ -166,10 +175,12 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
   ES_REPLY_CHECK(call, rolls_back ? Status() : orchestrator::validate(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
-  submit_then(call, orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
-              [call, warnings = std::move(warnings)](const CommandResult& result) {
-                call->reply({{"Warnings", warnings_document(warnings, result)}});
-              });
+  const bool awaits = !rolls_back && awaits_pin(*call, spec);
+  submit_then(
+      call, orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back, awaits},
+      [call, warnings = std::move(warnings)](const CommandResult& result) {
+        call->reply({{"Warnings", warnings_document(warnings, result)}});
+      });
 }
 
 void remove_service(const CallPtr& call) {
