@@ -8,11 +8,15 @@ import tarfile
 
 import pytest
 
+from lib.advice import commands_in
 from lib.archives import archive_of_layers, busybox_layer, config_and_manifest, digest, gzip_layer, member, tar_of
-from lib.backups import back_up, key_flags, restore
+from lib.backup_disk import YEARLY, BackupDisk
+from lib.backups import back_up, extract, key_flags, restore
 from lib.card import cut_power, mount_card
 from lib.lab import Lab
+from lib.programs import SLEEPER
 from lib.scripted_registry import ScriptedRegistry
+from lib.status import problems, wait_problem
 from lib.upgrades import UPGRADE_TIMEOUT, Builds, board_on_trial, released_program, upgrade_state
 from lib.waiting import wait_for
 
@@ -149,7 +153,7 @@ def test_upgrade_pins_the_build_that_runs(site):
         return registry.publish("db", manifest, config, layer[0]), digest(manifest)
 
     image, pin = push("first")
-    manager = site.form(("m1",), with_image=False, flags=("--insecure-registry", registry.address))
+    manager = site.form(("m1",), (), with_image=False, flags=("--insecure-registry", registry.address))
     manager.es("service", "create", "--name", "db", "--init", "--no-resolve-image", image)
     tasks = [task["ID"] for task in manager.running("db")]
     push("second")
@@ -159,6 +163,28 @@ def test_upgrade_pins_the_build_that_runs(site):
     assert [task["ID"] for task in manager.running("db")] == tasks
     reboot(manager)
     assert wait_for("the task", lambda: manager.call("exec", "db", "sh", "-c", "echo $BUILD").stdout.strip(), 60) == "first"
+
+
+def test_old_schedule_asks_before_it_takes_a_large_directory(site):
+    """Its disk was chosen when backups had no host directories."""
+    manager = site.form(("m1",), ())
+    for name, size in (("films", 1_100_000_000), ("notes", 1000)):
+        with open(site.write(f"host/{name}/file", ""), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, size)
+        manager.es("service", "create", "--name", name, "--mount", f"type=bind,src={site.directory}/host/{name},dst=/data", *SLEEPER)
+    disk = BackupDisk(manager)
+    disk.mount()
+    assert disk.schedule(manager, "--no-images", YEARLY).returncode == 0
+    install(manager)
+    site.binary = site.new
+    wait_for("a higher level", lambda: upgrade_state(manager)["FeatureLevel"] > 12, 30)
+    manager.es("backup", "run", timeout=120)
+    extract(site, str(disk.files()[-1]), f"{site.directory}/host/notes").close()
+    cause = wait_problem(manager, "backup-warning")["Cause"]
+    assert "host/films" in cause and "host/notes" not in cause
+    manager.es(*(word.replace("true", "false") for word in commands_in(cause)[0]), "--detach")
+    manager.es("backup", "run", timeout=120)
+    assert ("backup-warning", "") not in problems(manager)
 
 
 def test_failed_trial_keeps_each_image(site):

@@ -122,6 +122,23 @@ def test_label_replaces_the_task_by_one_with_plain_directories(lab):
     remove(lab, "direct")
 
 
+def test_image_with_too_many_packs_for_one_mount(lab):
+    """Each layer of the second build needs its own pack and that of the first, and a mount has one page for their names."""
+    board = lab["w1"]
+    for build in (0, 1):
+        files = [member(f"app/{number:03}", data=random.Random(number).randbytes(20_000) + b"x" * (4 << 20)) for number in range(100)]
+        for info, _ in files:
+            info.mtime = 1_700_000_000 + build
+        layers = [busybox_layer(lab), *(gzip_layer(tar_of([file])) for file in files)]
+        board.es("image", "load", "-i", lab.write("deep.tar", archive_of_layers(layers, f"deep:{build}")), timeout=300)
+    lab["m1"].es("service", "create", "--name", "deep", "--constraint", "node.hostname==w1", "--stop-grace-period", "0s",
+                 "deep:1", *SLEEPER[1:], timeout=300)
+    assert lab["m1"].es("exec", "deep", "sh", "-c", "cat /app/* | wc -c") == str(100 * (20_000 + (4 << 20)))
+    assert not loop_devices(board)
+    lab["m1"].es("service", "rm", "deep")
+    wait_for("its removal", lambda: board.call("image", "rm", "deep:0", "deep:1").returncode == 0, 60, 0.5)
+
+
 def test_damaged_tables_need_no_other_copy(lab):
     board = lab["w1"]
     before = set(pathlib.Path(board.data_dir, "images/packs").iterdir())

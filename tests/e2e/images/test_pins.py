@@ -69,9 +69,9 @@ def test_failed_lookup(lab):
 @pytest.mark.parametrize("client", ["es", "docker"])
 def test_failed_lookup_of_a_single_service(lab, client):
     """The client sends the same as with --no-resolve-image, which stays unpinned."""
-    run = getattr(lab["m1"], client)
+    create = getattr(lab["m1"], client)
 
-    def while_busy(tag, *command):
+    def while_busy(tag, run, *command):
         image, pin = push(lab, tag, 1)
         lab.fake.reset()
         refusals = [429]
@@ -82,10 +82,10 @@ def test_failed_lookup_of_a_single_service(lab, client):
         return image
 
     options = ("-d", "--init", "--constraint", "node.hostname==m1")
-    image = while_busy(f"{client}-first", "create", *options, "--name", f"{client}_app")
-    run("service", "create", *options, "--no-resolve-image", "--name", f"{client}-free_app", image)
+    image = while_busy(f"{client}-first", create, "create", *options, "--name", f"{client}_app")
+    create("service", "create", *options, "--no-resolve-image", "--name", f"{client}-free_app", image)
     lab["m1"].wait_running(f"{client}-free_app", 1)
-    while_busy(f"{client}-second", "update", "-d", "--image")
+    while_busy(f"{client}-second", lab["m1"].es, "update", "-d", "--image")  # Docker 29 looks nothing up here (docker/cli#7302).
     assert image_of(lab, f"{client}-free") == image
 
 
