@@ -2,8 +2,6 @@
 
 #include <mbedtls/ssl.h>
 
-#include <algorithm>
-
 #include "core/base/assert.h"
 #include "platform/linux/crypto/mbedtls.h"
 #include "platform/linux/crypto/sha256.h"
@@ -71,8 +69,8 @@ int TlsSession::State::send(void* self, const unsigned char* bytes, size_t size)
 int TlsSession::State::receive(void* self, unsigned char* to, size_t size) noexcept {
   std::string_view& input = static_cast<State*>(self)->input;
   if (input.empty()) return MBEDTLS_ERR_SSL_WANT_READ;
-  const size_t count = std::min(size, input.size());
-  std::copy_n(input.begin(), count, to);
+  // With two types of bytes, std::copy would be a loop, which -Os does not turn into memcpy.
+  const size_t count = input.copy(reinterpret_cast<char*>(to), size);
   input.remove_prefix(count);
   return static_cast<int>(count);
 }
