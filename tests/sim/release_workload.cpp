@@ -370,7 +370,12 @@ std::string ReleaseWorkload::check_waiting_release() {
   StackRelease release;
   release.stack = kDrawnStackName;
   release.origin.request_id = std::to_string(++request_count_);
-  release.services = newest()->services;
+  // A file that named an old step again would ask for it to run.
+  for (size_t i = 0; i < newest()->services.size(); ++i) {
+    const ServiceSpec& spec = newest()->services[i];
+    if (!newest()->plans[i].is_orphan || !DrawnStack::is_step(spec))
+      release.services.push_back(spec);
+  }
   for (ServiceSpec& spec : release.services) {
     if (spec.name == name) spec.task.own().resources.reservations.cpu_nano = 1'000'000'000'000;
   }

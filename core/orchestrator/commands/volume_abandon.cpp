@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/model/abandon_advice.h"
+#include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
 #include "core/volumes/moves.h"
 #include "core/volumes/rivals.h"
@@ -199,13 +200,13 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
                          "; leave both nodes on until `edgeswarm volume ls` shows it there");
       continue;
     }
-    const bool has_mirror = state::newest_mirror(*copy) != nullptr;
-    warnings.push_back(
-        copy->title() + " stays on " + state::hostname_of(draft, *copy) +
-        ", and tasks that mount it wait; " +
-        (has_mirror
-             ? "to start them with its mirror, run `edgeswarm volume promote " + copy->name + "`"
-             : abandon_advice(copy->name)));
+    std::string advice = abandon_advice(copy->name);
+    if (state::newest_mirror(*copy) != nullptr)
+      advice = "to start them with its mirror, run `edgeswarm volume promote " + copy->name + "`";
+    else if (!draft.node(node) && state::is_in_last_backup(draft, *copy))
+      advice = "`edgeswarm status` says how to restore it from the last backup";
+    warnings.push_back(copy->title() + " stays on " + state::hostname_of(draft, *copy) +
+                       ", and tasks that mount it wait; " + advice);
   }
   return warnings;
 }

@@ -104,7 +104,7 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
     lines.resize(kMaxCauseLines);
     lines.back() += " …";
   }
-  for (std::string& line : lines) line = is_brief ? ellipsis(line, width) : line;
+  for (std::string& line : lines) line = is_brief && !has_command ? ellipsis(line, width) : line;
   if (problem.cause.find(problem.command) == std::string::npos)
     lines.push_back("> " + one_line(problem.command));
   std::string left = problem.severity == schema::Severity::kError ? "ERROR    " : "WARNING  ";

@@ -21,6 +21,18 @@ constexpr Duration kRemovalTimeout = seconds(30);
 
 std::string place_of(const schema::VolumeOverview& copy) { return copy.name + " on " + copy.node; }
 
+// The row of a copy that was given up on a removed node only says what to do if that board joins again.
+Status drop_forgotten(EngineClient& engine, StackVolumes& copies) {
+  ES_TRY(const Json nodes, engine.get("/nodes"));
+  std::erase_if(copies, [&](const schema::VolumeOverview& copy) {
+    return copy.state == CopyState::kAbandoned &&
+           std::ranges::none_of(nodes, [&](const Json& node) {
+             return text_at(node, "/ID") == copy.node_id.to_string();
+           });
+  });
+  return {};
+}
+
 // A mirror that outlives its volume becomes an old copy, so those count, too.
 Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::string>& names) {
   StackVolumes left;
@@ -33,12 +45,17 @@ Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::strin
         left.push_back(std::move(copy));
     }
   }
+  ES_CHECK(drop_forgotten(engine, left));
   return left;
 }
 
 // A mirror goes only if the cluster says so while it still knows the volume.
 Status advance_removal(EngineClient& engine, const schema::VolumeOverview& copy, bool is_here) {
   const std::string name = path_escape(copy.name);
+  if (const auto node = engine.get("/nodes/" + copy.node_id.to_string());
+      !node.ok() && node.error().code == Errc::kNotFound)
+    return not_found("its board was removed; give it up with `edgeswarm volume abandon " +
+                     copy.name + " --node " + copy.node_id.to_string() + "`");
   if (copy.max_age_s || copy.is_failover_armed)
     ES_CHECK(engine.post("/edgeswarm/v1/volumes/" + name + "/update",
                          {{kMirrorLabel, "off"}, {kFailoverLabel, "off"}}));
@@ -53,8 +70,9 @@ Status advance_removal(EngineClient& engine, const schema::VolumeOverview& copy,
 
 Result<StackVolumes> confirm_stack_volumes(const Console& console, const std::string& endpoint,
                                            const std::string& stack, bool is_forced) {
-  ES_TRY(StackVolumes volumes,
-         read_as<StackVolumes>(EngineClient(endpoint).get(stack_path(stack) + "/volumes")));
+  EngineClient engine(endpoint);
+  ES_TRY(StackVolumes volumes, read_as<StackVolumes>(engine.get(stack_path(stack) + "/volumes")));
+  ES_CHECK(drop_forgotten(engine, volumes));
   if (volumes.empty()) return volumes;
   std::ranges::sort(volumes, {}, place_of);
   console.err(one_line("This deletes these volumes of stack " + stack + ", with all their data:") +
@@ -97,7 +115,7 @@ Status remove_stack_volumes(const Console& console, EngineClient& engine,
     }
   }
   return unavailable("these volumes are left: " + joined_with(obstacles, ", ") +
-                     "; when their boards are there, run this command again");
+                     "; then, or when their boards are back, run this command again");
 }
 
 }  // namespace es::client

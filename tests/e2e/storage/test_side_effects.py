@@ -5,6 +5,9 @@ import pathlib
 import pytest
 
 from lib.advice import commands_in, follow_advice
+from lib.backup_disk import YEARLY, BackupDisk
+from lib.backups import key_flags
+from lib.outages import placing_on
 from lib.status import problems
 from lib.waiting import wait_for
 
@@ -155,3 +158,26 @@ def test_a_volume_that_has_become_external_stays_after_its_stack(lab):
     board.es("stack", "rm", "former")
     board.es("stack", "rm", "--volumes", "--force", "former", timeout=120)
     assert project.volumes() == ["former_rows"]
+
+
+def test_stack_rm_with_volumes_after_a_board_is_lost(lab):
+    """Nothing can be deleted on a removed board. One volume is restored elsewhere, and the other is still stranded."""
+    project, board = Project(lab, "lost"), lab["m1"]
+    project.write("compose.yaml", "services:\n" + "".join(
+        f"  {name}: {{image: busybox, init: true, command: sleep 9999, volumes: ['{name}:/data']}}\n" for name in ("db", "mail")
+    ) + "volumes: {db: {}, mail: {}}")
+    with placing_on(lab, "w1"):
+        project.deploy()
+    disk = BackupDisk(board)
+    disk.mount()
+    assert disk.schedule(board, "--no-images", YEARLY).returncode == 0
+    lab["w1"].power_off()
+    removed = board.call("node", "rm", "--force", "w1")
+    assert "volume lost_db stays on w1, and tasks that mount it wait; `edgeswarm status` says" in " ".join(removed.stderr.split()), removed
+    board.es("volume", "restore", *key_flags(lab), disk.files()[-1].name, "lost_db", timeout=120)
+    remove = ("stack", "rm", "--volumes", "--force", "lost")
+    refused = board.call(*remove, timeout=120)
+    assert refused.returncode == 1 and "lost_db on w1" not in refused.stderr, refused
+    board.es(*commands_in(" ".join(refused.stderr.split()))[0])
+    board.es(*remove, timeout=120)
+    assert "lost_" not in board.es("volume", "ls")

@@ -352,6 +352,10 @@ TEST_CASE("status does not cut a message off that has a command") {
   Json overview = changed_overview(R"({"/Volumes/0/SoundCopies": {"db": "kept"}})");
   overview["Volumes"][0]["Damage"] = joined_with(std::vector<std::string>(50, "file"), " ");
   CHECK(status_text(judged(overview), 80, 23).find("kept`") != std::string::npos);
+  // The name of a backup is wider than a line.
+  const std::string name(75, 'x');
+  overview["Volumes"][0]["SoundCopies"]["db"] = name;
+  CHECK(status_text(judged(overview), 80, 23).find(name) != std::string::npos);
 }
 
 TEST_CASE("status fits one screen with 100 nodes and 100 services") {

@@ -45,7 +45,9 @@ void open_destination_stream(const CallPtr& call) {
   if (!cluster || !cluster->backup) return call->fail(orchestrator::no_backup_schedule());
   const BackupSpec& spec = cluster->backup->spec;
   if (!tables.node(spec.node))
-    return call->fail(unavailable("the node was removed; set the schedule again"));
+    return call->fail(
+        unavailable("the node with the disk of the backups was removed; mount the disk on another "
+                    "node, and set the schedule again"));
   if (call->cluster.liveness(spec.node) == NodeState::kDown)
     return call->fail(unavailable("the node is down; if it was replaced, set the schedule again"));
   reply_with_stream(call, spec.node,
