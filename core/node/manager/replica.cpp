@@ -182,7 +182,13 @@ ports::Batch Replica::only_member_batch(uint64_t raft_id, const state::Tables& t
 }
 
 Result<raft::Index> Replica::propose(const state::Change& change) {
-  auto bytes = wire::encode_for(tables_.feature_level(), change);
+  // The change that raises the level may have its fields, because every manager knows them by then.
+  uint32_t level = tables_.feature_level();
+  for (const state::Action& action : change.actions) {
+    if (const auto* cluster = std::get_if<Cluster>(&action))
+      level = std::max(level, cluster->feature_level);
+  }
+  auto bytes = wire::encode_for(level, change);
   if (!bytes.ok()) return invalid(bytes.error().message);
   if (bytes->size() > kMaxEntryBytes)
     return invalid("a change of " + std::to_string(bytes->size()) +
