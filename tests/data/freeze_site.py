@@ -56,6 +56,15 @@ services:
     command: [/busybox, "true"]
     deploy: {mode: replicated-job, labels: {edgeswarm.schedule: 0 3 * * *, edgeswarm.schedule.timezone: Europe/Berlin}}
 """
+# Its data lies outside of named volumes: in a host directory, and in an anonymous volume.
+NOTES = """
+services:
+  app:
+    image: tools:1
+    command: [/busybox, sh, -c, "trap exit TERM; echo start | /busybox tee -a /host/starts >>/anonymous/starts; /busybox sleep 1d & wait"]
+    restart: always
+    volumes: [/bin/busybox:/busybox:ro, /mnt/notes:/host, /anonymous]
+"""
 # A later file is differential only if most of the data rests.
 RESTING_BYTES = 48 << 10
 # The daemons' clocks are this far behind. So the certificates have expired and the schedules are due from the first day, and the
@@ -69,7 +78,8 @@ def image(lab, name, greeting):
 
 def form_cluster(lab):
     flags = site.start_servers(lab)
-    files = {"shop.yaml": SHOP, "tools.yaml": TOOLS, "settings": "config\n", "alerts": f"team --url {lab.hooks.url}/team\n"}
+    files = {"shop.yaml": SHOP, "tools.yaml": TOOLS, "notes.yaml": NOTES, "settings": "config\n",
+             "alerts": f"team --url {lab.hooks.url}/team\n"}
     for name, text in files.items():
         lab.write(f"laptop/{name}", text)
     site.laptop(lab, "bundle", "key", "root")
@@ -97,14 +107,18 @@ def set_up(lab):
     manager = form_cluster(lab)
     manager.es("node", "update", "--availability", "pause", "m1")  # so that the worker gets the volume
     release(lab, 1)
-    manager.es("node", "update", "--availability", "active", "--label-add", "power=ups", "m1")
     manager.es("image", "load", "-q", "-i", image(lab, "tools:1", "tools"))
+    site.mount_disk(lab["w1"])
+    os.mkdir(f"{lab.directory}/disk/notes")
+    manager.es("stack", "deploy", "-c", f"{lab.directory}/laptop/notes.yaml", "notes")
+    anonymous, = set(lab["w1"].es("volume", "ls", "-q").split()) - {"shop_data"}
+    wait_for("the tie of the anonymous volume", lambda: anonymous in manager.es("volume", "ls"), 30, 0.5)
+    manager.es("node", "update", "--availability", "active", "--label-add", "power=ups", "m1")
     manager.es("stack", "deploy", "-c", f"{lab.directory}/laptop/tools.yaml", "tools")
     manager.es("service", "run", "tools_nightly")
     manager.es("volume", "create", "--label", "kept=yes", "unused")
     lab.write("w1/data/volumes/shop_data/_data/resting", os.urandom(RESTING_BYTES))
 
-    site.mount_disk(lab["w1"])
     manager.es("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", site.BACKUP_DIRECTORY, "--allow-system-disk", "@daily")
     release(lab, 2)
     manager.es("backup", "run")

@@ -20,6 +20,7 @@ from lib.upgrades import upgrade_state
 from lib.waiting import wait_for
 
 COMMIT = os.environ.get("ES_FROZEN_SITE", "0b7c5728")
+HAS_NOTES = COMMIT not in ("0b7c5728", "d29bef3e")
 FROZEN = pathlib.Path(ROOT, f"tests/data/site-{COMMIT}")
 FIRST, SECOND, THIRD = (f"image-{number} secret-{number} config" for number in (1, 2, 3))
 
@@ -54,6 +55,16 @@ def expect_frozen_specifications(lab):
     assert without_additions(site.specifications(lab["m1"]), then) == then
 
 
+def expect_data_outside_of_named_volumes(lab):
+    """The task finds both again, and the frozen backup has them."""
+    lab["m1"].wait_running("notes_app", 1, 60)
+    for path in ("/host/starts", "/anonymous/starts"):
+        assert lab["m1"].es("exec", "notes_app", "/busybox", "cat", path).split()[:2] == ["start", "start"]
+    anonymous, = set(lab["w1"].es("volume", "ls", "-q").split()) - {"shop_data"}
+    for name in ("/mnt/notes", anonymous):
+        assert extract(lab, lab.path / "laptop/manual.backup", name).extractfile("./starts").read() == b"start\n"
+
+
 def test_start_on_trial(lab):
     """During its trial, a program keeps the feature level of the one before it. The certificates of both nodes have expired."""
     for board in lab.boards.values():
@@ -84,6 +95,8 @@ def test_nothing_has_changed(lab):
     expect_frozen_specifications(lab)
     assert lab["m1"].get("/volumes/unused")["Labels"] == {"kept": "yes"}
     assert [node["Description"]["Engine"]["Labels"] for node in lab["m1"].get("/nodes")] == [{"room": "office"}] * 2
+    if HAS_NOTES:
+        expect_data_outside_of_named_volumes(lab)
 
 
 def test_context(lab):
@@ -116,7 +129,8 @@ def test_the_same_file_changes_nothing(lab):
         warnings = lab["m1"].call("stack", "deploy", "--dry-run", "-c", path, "tools").stderr
         assert "tools_agent had Swarm's defaults" in warnings and "`x-edgeswarm: {defaults: swarm}`" in warnings, warnings
         path.write_text(path.read_text().replace("{spread: true}", "{defaults: swarm}"))
-    assert lab["m1"].call("stack", "deploy", "-c", path, "tools").stderr == ""
+    warnings = lab["m1"].call("stack", "deploy", "-c", path, "tools").stderr.splitlines()
+    assert [line for line in warnings if "their kernel has no WireGuard" not in line] == []
     expect_frozen_specifications(lab)
     assert len(lab["m1"].json_lines("stack", "history", "tools")) == 1
 
@@ -172,6 +186,7 @@ def test_restore(lab, name, pattern):
     for board in lab.boards.values():
         board.power_off()
     board = lab.board(name)
+    site.mount_disk(board)
     restore(board, str(max(lab.path.glob(pattern))), wait_s=0)
     board.es("node", "rm", "--force", "w1")  # Its task would wait for it.
     assert site.wait_for_start(board, SECOND) == [FIRST, SECOND, SECOND]
