@@ -114,9 +114,10 @@ cat /etc/ssl/certs/ca-certificates.crt root.crt >bundle.pem
 """
 
 
-def test_public_ca_chain(lab):
-    """As on the web: a name from DNS, a chain to the system's CA certificates, TLS 1.3 and 1.2."""
-    board, switch = lab.board("online"), lab.lan.machine
+@pytest.fixture(scope="module")
+def online(lab):
+    """A board with a mirror, and the default registry on the switch with its TLS settings."""
+    board, switch = lab.board("online", "--registry-mirror", f"http://{lab.fake.address}"), lab.lan.machine
     subprocess.run(["sh", "-ec", CHAIN], cwd=lab.directory, check=True, capture_output=True)
     board.machine.run("mount", "--bind", f"{lab.directory}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
     switch.run("ip", "addr", "add", "192.0.2.1", "dev", "br0")
@@ -124,12 +125,30 @@ def test_public_ca_chain(lab):
     wait_for("the name server", lambda: switch.run("ss", "-Huln", "sport = 53").stdout)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(f"{lab.directory}/server.pem")
-    hub = ScriptedRegistry(lab, 443, tls)
+    return board, ScriptedRegistry(lab, 443, tls), tls
+
+
+def test_public_ca_chain(online):
+    """As on the web: a name from DNS, a chain to the system's CA certificates, TLS 1.3 and 1.2."""
+    board, hub, tls = online
     with replaced_resolv_conf(board, f"nameserver {SWITCH_ADDRESS}\n"):
         for tls.maximum_version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):
             hub.add("latest", random_layer(500_000))
             assert "Pull complete" in board.docker("pull", "alpine")
             board.expect_refusal("certificate", "pull", "ghcr.io/alpine")
+
+
+@pytest.mark.parametrize("status", [404, 503])
+def test_registry_has_the_layer_on_which_its_mirror_fails(lab, online, status):
+    board, hub, _ = online
+    stored, _ = layer = random_layer(50_000)
+    for server in (lab.fake, hub):
+        server.add(f"half{status}", layer)
+    hub.reset()
+    lab.fake.script = lambda request: request.content == stored and request.respond(status)
+    with replaced_resolv_conf(board, f"nameserver {SWITCH_ADDRESS}\n"):
+        assert "Pull complete" in board.docker("pull", f"alpine:half{status}")
+    assert lab.fake.requests_for(stored) and [path for path, _ in hub.requests] == [f"/v2/library/alpine/blobs/{digest(stored)}"]
 
 
 def self_signed(lab, certificate, key):

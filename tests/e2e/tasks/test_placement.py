@@ -3,6 +3,7 @@
 The rules are in tests/scenario/cluster/placement.
 """
 import json
+import os
 
 import pytest
 
@@ -60,3 +61,20 @@ def test_advised_move_of_the_data_helps(lab):
     board.es(*problem["Command"].split()[1:], timeout=120)
     wait_for("the release", lambda: board.json_lines("stack", "history", "shop")[-1]["Outcome"] == "succeeded", 60)
     assert (board.placement("shop_db"), board.es("exec", "shop_db", "ls", "/data")) == ({"w1": 1}, "row")
+
+
+def test_dry_run_knows_which_boards_have_a_host_directory(lab):
+    parent = os.path.dirname(lab.write("disks/empty", ""))
+    for board in lab.boards.values():
+        board.machine.run("mount", "-t", "tmpfs", "tmpfs", parent)
+    lab["m1"].machine.run("mkdir", f"{parent}/pages")
+
+    def deploy_site(memory_mib, *flags):
+        web = {"image": "busybox", "command": "sleep 1d", "mem_reservation": f"{memory_mib}m", "volumes": [f"{parent}/pages:/pages:ro"],
+               "deploy": {"update_config": {"monitor": "100ms"}}}
+        path = lab.write("site/compose.yaml", json.dumps({"services": {"web": web}}))
+        return lab["m1"].es("stack", "deploy", *flags, "-c", path, "site", timeout=120)
+    deploy_site(10)
+    assert "site_web would not fit" in deploy_site(1200, "--dry-run")
+    lab["w1"].machine.run("mkdir", f"{parent}/pages")
+    wait_for("the report of the directory", lambda: "would not fit" not in deploy_site(1200, "--dry-run"), 30, 0.5)
