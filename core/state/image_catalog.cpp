@@ -169,6 +169,13 @@ ImageRetention image_needs(const Tables& tables) {
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
     for (const ServiceSpec& spec : (*one)->services) add(*spec.task, needs.released);
   }
+  // A build that was taken back outlives its release, because an edit of its service asks for it.
+  for (const auto& [stack, releases] : by_stack) {
+    for (const OfferedBuild& build : releases.back()->offered_builds) {
+      if (const uint64_t key = image_key(build.digest); seen.insert(key).second)
+        needs.released.push_back(key);
+    }
+  }
   std::ranges::sort(needs.needed);
   std::ranges::reverse(needs.released);
   return needs;

@@ -49,6 +49,26 @@ TEST_CASE("an image is superseded when it leaves the rollback, until it gets a n
   CHECK(draft.node(node.id)->images.at(0).sequence == 3);
 }
 
+TEST_CASE("a build that was taken back stays after its release has left the history") {
+  state::Tables tables;
+  Cluster cluster;
+  cluster.id = ClusterId{{1, 1}};
+  cluster.feature_level = kFeatureLevel;
+  const std::string good = "sha256:" + std::string(64, 'a');
+  const std::string bad = "sha256:" + std::string(64, 'b');
+  StackRelease release;
+  release.id = StackReleaseId{{3, 1}};
+  release.stack = "shop";
+  release.phase = ReleasePhase::kSucceeded;
+  release.services.emplace_back().task.own().container.image = "web:latest@" + good;
+  release.offered_builds = {{"web:latest", bad}, {"worker:latest", good}};
+  REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster, release}}).refused);
+
+  const ImageRetention needs = state::image_needs(tables);
+  CHECK(needs.needed == std::vector{image_key(good)});
+  CHECK(needs.released == std::vector{image_key(bad)});
+}
+
 TEST_CASE("an image that nodes keep only for a failover does not count as a loaded image") {
   state::Tables tables;
   Cluster cluster;
