@@ -59,11 +59,13 @@ bool contests(const Challenger& challenger, const VolumeCopy& copy, const Volume
 }
 
 // A lost copy has only what a backup has saved, and the restore compares that by itself. So each state
-// of its generation that a board still has counts as newer.
+// of its generation that a board still has counts as newer. So does a copy with a stamp beside a snapshot
+// without one: that backup is from before the first pass, and the copy has come with a later move.
 LineageVerdict compare_copies(const state::Draft& draft, const VolumeCopy& copy,
                               const VolumeCopy& incumbent) {
   LineageVerdict verdict = compare(lineage_of(copy), lineage_of(incumbent));
-  if (is_lost(draft, incumbent) && verdict.rule > LineageRule::kGenerations)
+  const bool has_only_stamp = verdict.rule == LineageRule::kNoStamps && lineage_of(copy).stamp != 0;
+  if (has_only_stamp || (is_lost(draft, incumbent) && verdict.rule > LineageRule::kGenerations))
     verdict = {Kinship::kDescendant, LineageRule::kOriginal};
   return verdict;
 }

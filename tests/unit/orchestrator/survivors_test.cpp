@@ -484,6 +484,21 @@ TEST_CASE("the original displaces restored data only until a task has opened tha
   }
 }
 
+// Seed 2029092.
+TEST_CASE("a volume that has moved since displaces a backup from before its first pass") {
+  for (const uint64_t stamp : {0, 5}) {
+    CAPTURE(stamp);
+    RT restored(true);
+    restored.restore_data_to_fresh();
+    VolumeCopy imported = *state::copy_on(restored.draft, "data", RT::kFresh);
+    imported.lineage.stamp = 0;
+    restored.draft.put(imported);
+    restored.report(RT::kOther, {}, {restored.copy({1, {10}, false, stamp})});
+    CHECK(restored.placement() == (stamp == 0 ? "fresh" : "other"));
+    CHECK(restored.is_set_aside(stamp == 0 ? RT::kOther : RT::kFresh));
+  }
+}
+
 TEST_CASE("a restore on the board that had a volume uses that volume") {
   RT restored(true);
   restored.report(RT::kFresh, {}, {restored.original()});
