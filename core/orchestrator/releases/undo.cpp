@@ -128,7 +128,8 @@ class ReleaseUndo {
         rollout.enter(release_.number, RolloutStage::kRolledBack);
         // An old migration may refuse newer data.
         const bool would_run = before.rollout && (action == UndoAction::kRollBack || !has_passed);
-        const bool is_step = plan.is_step || has_run_to_completion(after.spec);
+        const bool is_step = plan.is_step || has_run_to_completion(after.spec) ||
+                             was_step(after.spec) || is_awaited(after.spec.name);
         if (is_step && would_run && !after.has_spec_failed) after.is_skipped = true;
       }
       after.rollout = rollout;
@@ -249,6 +250,17 @@ class ReleaseUndo {
     for (const ReleaseRef& release : releases_of(draft_, release_.stack)) {
       for (size_t i = 0; i < release->plans.size(); ++i) {
         if (release->plans[i].is_step && is_same_version(release->services[i], spec)) return true;
+      }
+    }
+    return false;
+  }
+
+  // A step may outlive its release in the history, but the services that wait for it still name it.
+  bool is_awaited(const std::string& name) const {
+    for (const Ref<Service>& other : services_of(draft_, release_.stack)) {
+      for (const Dependency& dependency : dependencies_of(other->spec.task->container.labels)) {
+        if (dependency.service == name && dependency.condition == DependencyCondition::kCompleted)
+          return true;
       }
     }
     return false;
