@@ -170,7 +170,6 @@ struct Message {
 
   static constexpr auto kFields =
       field_list(field(1, "Body", &Message::body), field(2, "Incarnation", &Message::incarnation));
-  bool operator==(const Message&) const = default;
 };
 
 static_assert(std::variant_size_v<Body> == static_cast<size_t>(identity::MessageKind::kRebootOrder),

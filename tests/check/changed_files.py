@@ -10,6 +10,7 @@ import os
 import subprocess
 import sys
 
+from compiler import CLANG
 from headers import flags_of
 
 MAX_FILES = 20  # each takes some seconds
@@ -28,7 +29,7 @@ def errors_in(root, flags):
     files = changed_files(root)
     if len(files) > MAX_FILES:
         print(f"note: only {MAX_FILES} of {len(files)} changed files are compiled; ./dev build separate compiles all")
-    results = (subprocess.run(["clang++-19", "-std=c++20", "-w", "-fsyntax-only", "-I.", *flags, path], cwd=root,
+    results = (subprocess.run([*CLANG, "-w", "-fsyntax-only", "-I.", *flags, path], cwd=root,
                               capture_output=True, text=True, check=False) for path in files[:MAX_FILES])
     return [result.stderr for result in results if result.returncode]
 

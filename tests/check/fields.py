@@ -8,6 +8,7 @@ import re
 import subprocess
 import tempfile
 
+from compiler import CLANG, LINK_FLAGS
 from declarations import ROOT
 
 ONLY_IN_TESTS = ("Sample", "CreateSample")  # core/state/sample.h
@@ -28,8 +29,7 @@ def read_layouts(program):
     names = re.findall(r"LayoutOf<(.*?) ?>::value", re.sub(r"\bes::|\(anonymous namespace\)::", "", names))
     with tempfile.TemporaryDirectory() as directory:
         library = f"{directory}/print_layouts.so"
-        subprocess.run(["clang++-19", "-std=c++20", "-shared", "-fPIC", "-I.", "tests/check/print_layouts.cpp", "-o", library],
-                       cwd=ROOT, check=True)
+        subprocess.run([*CLANG, "-shared", "-fPIC", "-I.", "tests/check/print_layouts.cpp", *LINK_FLAGS, "-o", library], cwd=ROOT, check=True)
         lines = subprocess.check_output([program], input="\n".join(symbols), env={"LD_PRELOAD": library}, text=True).splitlines()
     return {int(address, 16): (name, level, form, parts)
             for address, name, (level, form, *parts) in zip(symbols, names, map(json.loads, lines), strict=True)}

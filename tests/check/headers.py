@@ -17,11 +17,11 @@ import subprocess
 import sys
 import tempfile
 
+from compiler import CLANG, STANDARD_LIBRARY
 from rules import source_files, without_comments_and_strings
 
-COMPILER = ("clang++-19 -std=c++20 -w -fmodules -fno-implicit-module-maps -fmodule-name=all -Xclang "
-            "-fmodules-local-submodule-visibility -Xclang -emit-module -x c++ -c -o /dev/null").split()
-STANDARD_LIBRARY = "/usr/include/c++/" + subprocess.check_output(["g++", "-dumpversion"], text=True).strip()
+COMPILER = [*CLANG, *("-w -fmodules -fno-implicit-module-maps -fmodule-name=all -Xclang "
+                      "-fmodules-local-submodule-visibility -Xclang -emit-module -x c++ -c -o /dev/null").split()]
 THIRD_PARTY = ("nlohmann/json_fwd.hpp", "nlohmann/json.hpp", "doctest/doctest.h")
 OTHER_PROCESSORS = "_(arm|aarch64).h" if os.uname().machine == "x86_64" else "_(x86|x86_64).h"
 # Besides these, a name such as std::vector needs the header of the same name.

@@ -17,6 +17,7 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from compiler import LANGUAGE_FLAGS
 from headers import flags_of
 
 BASE = "d29bef3e"
@@ -71,8 +72,8 @@ def tidy(root: Path, lines: dict[str, Ranges], flags: list[str]) -> str:
         unit = Path(directory, "UnifiedSource.cpp")
         unit.write_text("".join(f'#include "{root / path}"  // NOLINT\n' for path in lines))
         line_filter = json.dumps([{"name": path, "lines": ranges} for path, ranges in lines.items()])
-        result = subprocess.run(["clang-tidy-19", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={CHECKS}",
-                                 f"--line-filter={line_filter}", unit, "--", "-std=c++20", "-w", f"-I{root}", *flags, *ANALYZER_FLAGS],
+        result = subprocess.run(["clang-tidy-22", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={CHECKS}",
+                                 f"--line-filter={line_filter}", unit, "--", *LANGUAGE_FLAGS, "-w", f"-I{root}", *flags, *ANALYZER_FLAGS],
                                 capture_output=True, text=True, check=False)
     # Two files that the build never compiles together may define the same name.
     if "clang-diagnostic-error" in result.stdout and len(lines) > 1:

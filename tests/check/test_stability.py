@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 import names
+from compiler import CLANG, LINK_FLAGS
 from declarations import ROOT, Declarations
 from fields import binary_rows, json_rows, read_layouts
 from stability import check_list, read_list
@@ -41,7 +42,7 @@ ROWS = {"Ping 1": "Count uint32 = 3", "Ping 10": "Task string", "Task 1": "ID st
 
 def test_binary_rows(tmp_path):
     program = tmp_path / "program"
-    subprocess.run(["clang++-19", "-std=c++20", "-w", f"-I{ROOT}", "-xc++", "-", "-o", program], input=SOURCE, text=True, check=True)
+    subprocess.run([*CLANG, "-w", f"-I{ROOT}", "-xc++", "-", *LINK_FLAGS, "-o", program], input=SOURCE, text=True, check=True)
     layouts = read_layouts(program)
     assert dict(binary_rows(Declarations({"a.cpp": SOURCE}), layouts)) == {
         "shop::Size 0": "kSmall", "shop::Size 4": 'kLarge "large"', "shop::Size 5": "kHuge",

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import time
 
-from guests.virt import DATA_DIR, VirtGuest, image_for
+from guests.virt import DATA_DIR, VirtGuest, compile_for_aarch64, image_for
 from lib.backup_disk import YEARLY, BackupDisk
 from lib.backups import key_flags
 from lib.card import mount_card
@@ -48,7 +48,7 @@ def test_mirror_and_backup(lab):
     manager = lab.form(("m1",), (), with_image=False)
     manager.es("swarm", "update", "--dispatcher-heartbeat", "60s")  # an emulated node on a busy machine is sometimes silent
     load = f"{lab.directory}/load"
-    subprocess.run(["aarch64-linux-gnu-gcc", "-O1", "-static", "-o", load, f"{os.path.dirname(__file__)}/memory_load.c"], check=True)
+    compile_for_aarch64(f"{os.path.dirname(__file__)}/memory_load.c", load)
     board = SmallBoard(lab, "pi", "aarch64", {"busybox.tar": image_for(lab, "aarch64"), "load": load})
     fill_disk(lab, board.disks["data"])
     board.power_on().es("join", manager.es("join-token", "-q", "worker"))

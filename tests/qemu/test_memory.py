@@ -6,12 +6,11 @@ ES_MEMORY_SECONDS: for how long each offender is at least restarted; `./dev benc
 import json
 import os
 import socket
-import subprocess
 import time
 
 import pytest
 
-from guests.virt import VirtGuest, image_for
+from guests.virt import VirtGuest, compile_for_aarch64, image_for
 from lib.slow_card import Repeated
 from lib.waiting import wait_for
 
@@ -42,8 +41,7 @@ def ask(board):
 def board(lab, request):
     """The only manager, with a database that uses 160 of its 200 MB."""
     load = os.path.join(lab.directory, "load")
-    subprocess.run(["aarch64-linux-gnu-gcc", "-O1", "-static", "-o", load,
-                    os.path.join(os.path.dirname(__file__), "memory_load.c")], check=True)
+    compile_for_aarch64(os.path.join(os.path.dirname(__file__), "memory_load.c"), load)
     board = SmallBoard(lab, request.param.replace("=", ""), "aarch64", {"busybox.tar": image_for(lab, "aarch64"), "load": load})
     board.kernel_options = request.param.removesuffix("-zram")
     board.has_zram = request.param.endswith("-zram")

@@ -17,7 +17,7 @@ def checkout(tmp_path_factory):
 
 
 def errors_in(path):
-    result = subprocess.run(["clangd-19", f"--check={path}", "--check-locations=false"], capture_output=True, text=True, check=False)
+    result = subprocess.run(["clangd-22", f"--check={path}", "--check-locations=false"], capture_output=True, text=True, check=False)
     assert "All checks completed" in result.stderr, result.stderr
     return re.findall(r"^E\[.*", result.stderr, re.M)
 

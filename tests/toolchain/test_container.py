@@ -103,6 +103,10 @@ def host(request, base):
         for source, name in ((ccache, "ccache"), (f"{CACHE}/third_party", "edgeswarm/third_party")):
             os.makedirs(source, exist_ok=True)
             host.machine.run("mount", "--bind", "--mkdir", source, f"{cache}/{name}")
+        if shutil.which("micromamba"):  # The container would take these from PyPI, which not every machine can reach.
+            for name, version in (("cmake", "4.4"), ("zig", "0.15.2")):
+                subprocess.run(["micromamba", "create", "-qy", "-p", f"{cache}/edgeswarm/{name}", "-c", "conda-forge", f"{name}={version}"],
+                               check=True)
         yield host
 
 

@@ -5,7 +5,7 @@ option(ES_CLIENT "only the command line, for laptops (toolchains/client.cmake)" 
 option(ES_TESTS "build tests/" ON)
 option(ES_LINT_ONLY "run clang-tidy, and generate no code" OFF)
 option(ES_WHOLE_SUITE "also register the tests that need ./dev, root or other builds (tests/suite)" OFF)
-option(ES_WARNINGS_AS_ERRORS "fail on a warning of clang or GCC 12" OFF)
+option(ES_WARNINGS_AS_ERRORS "fail on a warning of clang or GCC 16" OFF)
 option(ES_PRECOMPILED_HEADER "use a precompiled header (precompiled_header.cmake)" OFF)
 option(ES_COVERAGE "count executed lines" OFF)
 option(ES_SAMPLE_OBJECTS "add a kind of object of the next feature level, for tests (core/state/sample.h)" OFF)
@@ -17,6 +17,10 @@ add_compile_definitions(_FILE_OFFSET_BITS=64 _TIME_BITS=64)
 
 # Keeps paths of this machine out of the binary and __FILE__.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+if(ES_PRODUCT)
+  file(REAL_PATH ${CMAKE_SYSROOT} gcc)
+  add_compile_options(-ffile-prefix-map=${gcc}/=gcc/ -ffile-prefix-map=${CMAKE_SYSROOT}/=gcc/)
+endif()
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM AND ES_PINNED_LIBRARIES)
@@ -33,6 +37,15 @@ if(CCACHE_PROGRAM AND ES_PINNED_LIBRARIES)
   endif()
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
+endif()
+
+# clang uses the standard library of the products (toolchains/dev/compilers.bash). Its shared library would not load on this machine.
+if(ES_PINNED_LIBRARIES AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT ES_CLIENT)
+  file(REAL_PATH ${CMAKE_SOURCE_DIR}/build/third_party/gcc/lib/gcc/${CMAKE_HOST_SYSTEM_PROCESSOR}-linux-gnu/16 gcc)
+  add_compile_options(--gcc-install-dir=${gcc})
+  add_link_options(--gcc-install-dir=${gcc} -static-libstdc++ -static-libgcc -Wno-unused-command-line-argument)
+  add_library(es_newer_libc STATIC ${CMAKE_SOURCE_DIR}/toolchains/third_party/newer_libc.cpp)
+  link_libraries($<LINK_LIBRARY:WHOLE_ARCHIVE,es_newer_libc>)
 endif()
 
 if(ES_PRODUCT)
@@ -66,13 +79,13 @@ function(es_omit_unwind_tables)
   endif()
 endfunction()
 
-find_program(ES_LLD ld.lld-19)
+find_program(ES_LLD ld.lld-22)
 
 # lld makes our 64-bit programs smaller: it packs the relocations of a PIE, and keeps one copy of identical functions
 # (docs/internals/design/code.md#speed-and-size). So two functions may have the same address.
 if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
   if(NOT ES_LLD)
-    message(FATAL_ERROR "ld.lld-19 is not installed; run ./dev setup")
+    message(FATAL_ERROR "ld.lld-22 is not installed; run ./dev setup")
   endif()
   # GCC takes no path for the linker, but searches the directories of -B.
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lld)
@@ -144,13 +157,8 @@ endif()
 # Warnings for our own code; third parties are compiled with -w. Each release of GCC has new warnings, and false ones. They must not
 # stop the first build on a newer system.
 list(APPEND ES_OWN_FLAGS -Wall -Wextra -Wpedantic -Wshadow)
-if(ES_WARNINGS_AS_ERRORS AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
+if(ES_WARNINGS_AS_ERRORS AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 17))
   list(APPEND ES_OWN_FLAGS -Werror)
-endif()
-
-# clang 19 warns about a function that std::stable_sort of libstdc++ 12 calls itself. GCC still reports our own uses.
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-  list(APPEND ES_OWN_FLAGS -Wno-deprecated-declarations)
 endif()
 
 # Sanitizer builds are for running: other builds show warnings, and GCC also warns about the checks
@@ -164,7 +172,7 @@ endif()
 if(ES_LINT_ONLY)
   set(CMAKE_CXX_COMPILE_OBJECT
       "<CMAKE_CXX_COMPILER> <DEFINES> <INCLUDES> <FLAGS> -E <SOURCE> -o /dev/null"
-      "clang-tidy-19 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
+      "clang-tidy-22 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
       "${CMAKE_COMMAND} -E touch <OBJECT>")
   foreach(rule CMAKE_C_COMPILE_OBJECT CMAKE_ASM_COMPILE_OBJECT)
     set(${rule} "${CMAKE_COMMAND} -E touch <OBJECT>")

@@ -1,7 +1,7 @@
 # usage: ./dev audit
 #
 # Compare everything that is linked in or shipped with the source packages in Debian's stable, stable-security and sid: the
-# entries of toolchains/third_party.list, the libraries of this machine's compilers, and the packages of each card image that
+# entries of toolchains/third_party.list, the libraries of the compilers, and the packages of each card image that
 # `./dev image` has downloaded. In the table, = is the version in use, < an older one, and - none; ! marks
 # what must be updated.
 #
@@ -88,7 +88,7 @@ remedy_for() { # origin
     pin) say 'Update toolchains/third_party.list, as toolchains/README.md describes:' ;;
     support) say 'Move to a version that is supported, and update toolchains/support.list:' ;;
     data) say 'Run toolchains/time_zone_names.py >core/model/time_zone_names.h:' ;;
-    compiler) say 'Build releases on an up-to-date Debian stable, for its compilers:' ;;
+    compiler) say 'Take GCC from an up-to-date Debian stable (toolchains/dev/compilers.bash):' ;;
     image)
       say "Run ./dev image --update --arch ARCH. If stable is no longer $board_suite, first"
       say 'change board_suite in toolchains/dev/debian.bash:'
@@ -109,6 +109,7 @@ compare() { # source package, version, suite, origin
     else
       cells+=('=')
     fi
+    [[ -z $version || $3 != "$gcc_suite" ]] || maintained=true # That suite gets its packages from sid.
     [[ -n $version && ($suite != sid || $3 == sid) ]] || continue
     maintained=true
     if is_newer "$version" "$best"; then best=$version finding="$suite has $version"; fi

@@ -4,8 +4,8 @@ set -euo pipefail
 cd "$ES_ROOT"
 # With an empty value, the directories would be in the root directory.
 export EDGESWARM_CACHE=${EDGESWARM_CACHE:-${HOME:?}/.cache/edgeswarm}
-# Tools that were only unpacked (packages.bash) come last, so that installed tools win.
-export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin
+# Tools that were only unpacked (packages.bash) come last, so that installed tools win. CMake is only fetched to replace an older one.
+export PATH=$EDGESWARM_CACHE/cmake/bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin
 
 # One compiler for each processor, as far as the memory of the machine or the container has room for the largest one.
 default_jobs() {

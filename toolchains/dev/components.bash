@@ -1,27 +1,18 @@
 # shellcheck shell=bash
 # Sourced by the scripts that name the code of others in what we ship. The functions *_components take a Debian architecture,
 # and print lines like those of third_party_components: "NAME SOURCE-PACKAGE SOURCE-VERSION SUITE USE".
-source "$ES_ROOT/toolchains/dev/debian.bash"
+source "$ES_ROOT/toolchains/dev/compilers.bash"
 shopt -s inherit_errexit # an incomplete list must not look like a complete one
 
-# Prints the installed package from which the compiler takes a static library.
-compiler_package() { # architecture, library
-  local compiler found
-  compiler=$(sed -n 's/^set(CMAKE_CXX_COMPILER \(.*\))$/\1/p' "$ES_ROOT/toolchains/$(preset_of "$1").cmake")
-  found=$(dpkg-query --search "$(realpath "$("$compiler" -print-file-name="$2.a")")")
-  say "${found%%: *}"
-}
-
-# The static libraries that come with this machine's compiler.
+# The static libraries that come with the compiler. The source package of a cross compiler has only build scripts, and names the
+# real one in Built-Using.
 compiler_components() {
-  local library package origin suite
-  suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+  local library origin
   for library in libstdc++ libgcc; do
-    package=$(compiler_package "$1" "$library")
-    # The source package of a cross compiler has only build scripts, and names the real one in Built-Using.
-    origin=$(dpkg-query --show -f '${Built-Using}, ${source:Package} (= ${source:Version})' "$package")
-    [[ $origin =~ (gcc-[0-9]+)\ \(=\ ([^\)]+)\) ]] || die "cannot find the source package of $package"
-    say "$library ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} ${suite:-sid} compiler"
+    origin=$(awk -F '\t' -v name="$library-$gcc_version-dev" 'index($1, name) == 1 { print $5 ", " $3 " (= " $4 ")" }' \
+      "$(gcc_directory "$(preset_of "$1")")/versions")
+    [[ $origin =~ (gcc-[0-9]+)\ \(=\ ([^\)]+)\) ]] || die "cannot find the source package of $library; run ./dev setup"
+    say "$library ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} $gcc_suite compiler"
   done
 }
 

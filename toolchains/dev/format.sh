@@ -15,5 +15,5 @@ fi
 for file; do # clang-format would take any text for C++, and ruin it
   [[ $file == *.h || $file == *.cpp || $file == *.c ]] || die "$file is not C or C++; nothing was formatted"
 done
-command -v clang-format-19 >/dev/null || ./dev setup clang-format-19
-printf '%s\0' "$@" | xargs -0 -n 20 -P "$ES_JOBS" clang-format-19 "${arguments[@]}"
+command -v clang-format-22 >/dev/null || ./dev setup clang-format-22
+printf '%s\0' "$@" | xargs -0 -n 20 -P "$ES_JOBS" clang-format-22 "${arguments[@]}"

@@ -172,20 +172,6 @@ fetch_mkdocs() {
     { command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/mkdocs" -c conda-forge mkdocs=1.6.1; }
 }
 
-# The compiler of the client (toolchains/client.cmake). The container has no micromamba, so there it comes from its makers on PyPI.
-fetch_zig() {
-  local directory=$EDGESWARM_CACHE/zig
-  [[ ! -x $directory/bin/zig ]] || return 0
-  if command -v micromamba >/dev/null; then
-    micromamba create -q -y -p "$directory" -c conda-forge zig=0.15.2
-    return
-  fi
-  /usr/bin/python3 -m pip --version &>/dev/null || "$ES_ROOT/dev" setup python3-pip || return
-  rm -rf "$directory"
-  /usr/bin/python3 -m pip install --quiet --root-user-action ignore --only-binary :all: --target "$directory" ziglang==0.15.2 &&
-    mkdir -p "$directory/bin" && ln -s ../ziglang/zig "$directory/bin/zig"
-}
-
 # Traefik for x86-64. Arguments: directory in the cache, version and build, checksum of the program.
 fetch_traefik() {
   local directory=$EDGESWARM_CACHE/$1 sha256=$3

@@ -1,8 +1,8 @@
 # usage: ./dev setup [GROUP|PACKAGE]...
 #
-# Install missing Debian packages, and download the third-party sources in toolchains/third_party.list to
-# ${EDGESWARM_CACHE:-~/.cache/edgeswarm}. A second run does nothing. Each command of ./dev does this for what it needs.
-# Without an argument, set up all groups:
+# Install missing Debian packages, and download GCC 16, the third-party sources in toolchains/third_party.list, and CMake if this
+# machine's is too old, to ${EDGESWARM_CACHE:-~/.cache/edgeswarm}. A second run does nothing. Each command of ./dev does this for what
+# it needs. Without an argument, set up all groups:
 #   PRESET   what `./dev build PRESET` needs
 #   lab      what clusters in network namespaces need, as in the demo
 #   tests    that, and what the quick tests need
@@ -14,27 +14,23 @@ case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
 esac
 
-build_tools=(cmake ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils)
+build_tools=(ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils patchelf)
 lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
-test_tools=(g++ clang-format-19 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
+test_tools=(g++ clang-format-22 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
   openssh-client squashfs-tools)
 
 [[ $# != 0 ]] || set -- dev tidy fuzz sim x86_64 aarch64 armv7 tests jq tmux mypy
-packages=() needs_native_sources='' needs_all_sources=''
+packages=() compilers=() needs_native_sources='' needs_all_sources=''
 for wanted; do
   case $wanted in
-    dev) packages+=(clang-19 lld-19) needs_native_sources=1 ;;
-    tidy) packages+=(clang-19 clang-tidy-19) needs_native_sources=1 ;;
-    fuzz) packages+=(clang-19 libclang-rt-19-dev) needs_native_sources=1 ;;
-    sim | sim-profile) packages+=(clang-19 lld-19 llvm-19 libclang-rt-19-dev libgoogle-perftools-dev) needs_native_sources=1 ;;
-    separate | asan | tsan | cov) packages+=(g++) needs_native_sources=1 ;;
+    dev) packages+=(clang-22 lld-22) needs_native_sources=1 ;;
+    tidy) packages+=(clang-22 clang-tidy-22) needs_native_sources=1 ;;
+    fuzz) packages+=(clang-22 libclang-rt-22-dev) needs_native_sources=1 ;;
+    sim | sim-profile) packages+=(clang-22 lld-22 llvm-22 libclang-rt-22-dev libgoogle-perftools-dev) needs_native_sources=1 ;;
+    separate | asan | tsan | cov) needs_native_sources=1 ;;
     x86_64 | aarch64 | armv7)
-      case $wanted in
-        "$(uname -m)") packages+=(g++) ;;
-        armv7) packages+=(g++-arm-linux-gnueabihf) ;;
-        *) packages+=("g++-${wanted/_/-}-linux-gnu") ;;
-      esac
-      packages+=(lld-19 python3 qemu-user-static) needs_all_sources=1
+      compilers+=("$wanted")
+      packages+=(lld-22 python3 qemu-user-static) needs_all_sources=1
       ;;
     client-*) needs_all_sources=1 ;;
     lab) packages+=("${lab_tools[@]}") ;;
@@ -95,6 +91,10 @@ mkdir -p "$EDGESWARM_CACHE"
 [[ -n $needs_native_sources$needs_all_sources ]] || exit 0
 exec 9>"$EDGESWARM_CACHE/setup.lock"
 flock 9
-source "$ES_ROOT/toolchains/dev/third_party.bash"
+source "$ES_ROOT/toolchains/dev/compilers.bash"
+fetch_cmake
+[[ -z $needs_native_sources ]] || compilers+=("$(uname -m)")
+for preset in "${compilers[@]}"; do fetch_gcc "$preset"; done
 if [[ -n $needs_all_sources ]]; then fetch_third_party; else fetch_third_party native_entries; fi
 link_third_party
+[[ -z $needs_native_sources ]] || link_standard_library

@@ -13,7 +13,7 @@ record_profile() {
     # A seed that fails gives a profile, too.
     LLVM_PROFILE_FILE=$directory/%m.profraw "$directory/tests/simulate" --seeds 20 --no-shrink $load || true
   done
-  llvm-profdata-19 merge --output "$directory/merged.profdata" "$directory"/*.profraw
+  llvm-profdata-22 merge --output "$directory/merged.profdata" "$directory"/*.profraw
 }
 
 preset=dev

@@ -11,7 +11,7 @@
 #   guide    MkDocs, and GitHub's renderer of Markdown
 #   zig      the compiler of the client
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-source toolchains/dev/debian.bash
+source toolchains/dev/compilers.bash
 source toolchains/dev/packages.bash
 
 # The tests that use the first four need root, and are skipped without it.
@@ -26,13 +26,16 @@ case $#:${1:-}:$(id -u) in
     ;;
   1:engines:0) fetch_engines || die "cannot fetch Docker and Podman; check the network, and run apt-get update" ;;
   1:docker:* | 1:e2e:* | 1:qemu:* | 1:engines:*) ;;
-  1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge or PyPI; check the network, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;
+  1:zig:*)
+    fetch_build_tool zig 0.15.2 ziglang ziglang ||
+      die "cannot fetch zig from conda-forge or PyPI; check the network, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig"
+    ;;
   1:guide:*)
     ./dev setup cmark-gfm
     fetch_mkdocs || warn "cannot fetch MkDocs"
     ;;
   1:lint:*)
-    ./dev setup clangd-19 pkgconf python3-yaml
+    ./dev setup clangd-22 pkgconf python3-yaml
     fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
     ;;
   *) die "invalid arguments '$*'; use docker, e2e, qemu, engines, guide, lint or zig" ;;

@@ -2,6 +2,7 @@
 import os
 import subprocess
 
+from lib.lab import CACHE
 from lib.lan import SWITCH_ADDRESS
 from lib.waiting import wait_for
 
@@ -22,6 +23,13 @@ def busybox_of(preset):
 def image_for(lab, *presets):
     """The path of one archive with a busybox for each of the processors."""
     return lab.image(arch=",".join(f"{PRESETS[one][2]}={busybox_of(one)}" for one in presets))
+
+
+def compile_for_aarch64(source: str, program: str) -> None:
+    """Makes a static program from a C file, with the compiler of the product."""
+    gcc = f"{CACHE}/gcc-16/aarch64-linux-gnu"
+    subprocess.run([f"{gcc}/root/usr/bin/aarch64-linux-gnu-gcc-16", f"--sysroot={gcc}/root", f"-B{gcc}/tools", "-O1", "-static",
+                    "-o", program, source], check=True)
 
 
 def format_disk(path):

@@ -1,0 +1,71 @@
+# shellcheck shell=bash
+# Sourced by setup: provides GCC 16 and CMake 4.4, which no release of Debian has yet. Neither is installed on the machine.
+source "$ES_ROOT/toolchains/dev/debian.bash"
+
+gcc_suite=forky
+gcc_version=16
+
+triplet_of() { # preset of a product
+  if [[ $1 == armv7 ]]; then say arm-linux-gnueabihf; else say "$1-linux-gnu"; fi
+}
+
+# The compiler of a product, as debian_system has unpacked it. toolchains/gcc.cmake computes the same path.
+gcc_directory() { say "$EDGESWARM_CACHE/gcc-$gcc_version/$(triplet_of "$1")"; } # preset of a product
+
+# The programs of that suite need a newer C library than this machine has, so they get the one that was unpacked with them.
+use_own_libraries() { # root directory of a system
+  local libraries program
+  libraries=$1/usr/lib/$(uname -m)-linux-gnu
+  while read -r program; do
+    patchelf --print-interpreter "$program" &>/dev/null || continue
+    patchelf --set-interpreter "$libraries"/ld-linux-*.so.? "$program"
+    patchelf --force-rpath --set-rpath "$libraries" "$program"
+  done < <(find "$1/usr/bin" "$1/usr/libexec" -type f -executable)
+}
+
+fetch_gcc() { # preset of a product
+  local directory triplet system
+  directory=$(gcc_directory "$1") triplet=$(triplet_of "$1")
+  [[ ! -d $directory ]] || return 0
+  system=$(debian_system "$gcc_suite" "$(dpkg --print-architecture)" "g++-$gcc_version-${triplet/_/-}") ||
+    die "cannot fetch GCC $gcc_version from Debian $gcc_suite; check the network, and that debian-archive-keyring is up to date"
+  use_own_libraries "$system/root"
+  # GCC looks for the assembler and the linker under these names, and would otherwise take those of this machine.
+  mkdir -p "$system/tools" "${directory%/*}"
+  ln -sf "../root/usr/bin/$triplet-as" "$system/tools/as"
+  ln -sf "../root/usr/bin/$triplet-ld" "$system/tools/ld"
+  ln -sfn usr/lib "$system/root/lib" # The linker scripts of the C library still use these paths.
+  ln -sfn usr/lib64 "$system/root/lib64"
+  ln -sfn "$system" "$directory"
+}
+
+# clang uses the standard library of the products, so that both accept the same code. compile_flags.txt names this link.
+link_standard_library() {
+  ln -sfn "$(gcc_directory "$(uname -m)")/root/usr" "$ES_ROOT/build/third_party/gcc"
+}
+
+# Puts a program into $EDGESWARM_CACHE/NAME/bin. The container has no micromamba, so there it comes from its makers on PyPI.
+fetch_build_tool() { # name, version, package on PyPI, directory of the programs in that package
+  local directory=$EDGESWARM_CACHE/$1
+  [[ ! -x $directory/bin/$1 ]] || return 0
+  if command -v micromamba >/dev/null; then
+    micromamba create -q -y -p "$directory" -c conda-forge "$1=$2"
+    return
+  fi
+  /usr/bin/python3 -m pip --version &>/dev/null || "$ES_ROOT/dev" setup python3-pip || return
+  rm -rf "$directory"
+  /usr/bin/python3 -m pip install --quiet --root-user-action ignore --only-binary :all: --target "$directory/package" "$3==$2.*" &&
+    ln -s "package/$4" "$directory/bin"
+}
+
+# common.sh puts this CMake first in PATH.
+fetch_cmake() {
+  local required installed
+  required=$(sed -n 's/^cmake_minimum_required(VERSION \(.*\))$/\1/p' "$ES_ROOT/CMakeLists.txt")
+  installed=$(cmake --version 2>/dev/null | awk 'NR == 1 { print $3 }') || true
+  ! dpkg --compare-versions "$installed" ge "$required" || return 0
+  rm -rf "$EDGESWARM_CACHE/cmake"
+  say "setup: fetching CMake $required"
+  fetch_build_tool cmake "$required" cmake cmake/data/bin ||
+    die "cannot fetch CMake from conda-forge or PyPI; check the network, or install CMake $required"
+}
