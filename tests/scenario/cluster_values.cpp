@@ -24,11 +24,11 @@ constexpr std::array kTimeUnits = {Unit{"ns", 1},
 
 constexpr int64_t kKi = 1024;
 constexpr std::array kSizeUnits = {
-    Unit{"", 1},       Unit{"B", 1},          Unit{"kB", 1'000},
-    Unit{"KB", 1'000}, Unit{"MB", 1'000'000}, Unit{"GB", 1'000'000'000},
-    Unit{"KiB", kKi},  Unit{"MiB", kKi* kKi}, Unit{"GiB", kKi* kKi* kKi},
-    Unit{"K", kKi},    Unit{"M", kKi* kKi},   Unit{"G", kKi* kKi* kKi},
-    Unit{"k", kKi},    Unit{"m", kKi* kKi},   Unit{"g", kKi* kKi* kKi},
+    Unit{"", 1},       Unit{"B", 1},           Unit{"kB", 1'000},
+    Unit{"KB", 1'000}, Unit{"MB", 1'000'000},  Unit{"GB", 1'000'000'000},
+    Unit{"KiB", kKi},  Unit{"MiB", kKi * kKi}, Unit{"GiB", kKi * kKi * kKi},
+    Unit{"K", kKi},    Unit{"M", kKi * kKi},   Unit{"G", kKi * kKi * kKi},
+    Unit{"k", kKi},    Unit{"m", kKi * kKi},   Unit{"g", kKi * kKi * kKi},
 };
 
 Error unreadable(std::string_view text, const char* what) {

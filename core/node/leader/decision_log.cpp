@@ -216,7 +216,7 @@ struct DraftDescriber {
                                      std::string(to_string(verdict->rule)));
       else if (copy.state == CopyState::kAbandoned)
         line("volume abandoned", altered.before && altered.before->stops_tasks() ? "it has moved"
-                                 : has_failed_over(copy)                         ? "failover"
+                                 : has_failed_over(copy) ? "failover"
                                                          : kRequestedByClient);
     } else if (const bool is_armed = copy.failover.state == FailoverState::kArmed;
                is_armed != (altered.before->failover.state == FailoverState::kArmed)) {

@@ -43,11 +43,21 @@ TEST_CASE("a replayed message is ignored") {
   };
   ReplayGuard guard;
   for (const Case& one : {
-           Case{3, 1, true}, Case{3, 1, false}, Case{3, 3, true}, Case{3, 2, true},
-           Case{3, 2, false}, Case{3, 3, false}, Case{3, 200, true}, Case{3, 137, true},
-           Case{3, 136, false}, Case{3, 137, false}, Case{3, 3, false},
+           Case{3, 1, true},
+           Case{3, 1, false},
+           Case{3, 3, true},
+           Case{3, 2, true},
+           Case{3, 2, false},
+           Case{3, 3, false},
+           Case{3, 200, true},
+           Case{3, 137, true},
+           Case{3, 136, false},
+           Case{3, 137, false},
+           Case{3, 3, false},
            Case{2, 900, false},  // from an earlier start
-           Case{4, 1, true}, Case{3, 201, false}, Case{4, 1, false},
+           Case{4, 1, true},
+           Case{3, 201, false},
+           Case{4, 1, false},
            Case{0, 0, false},  // a member that numbers its messages never stops doing so
        }) {
     CAPTURE(one.start);
