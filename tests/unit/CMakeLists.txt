@@ -5,6 +5,8 @@ add_compile_options(-O0 -U_FORTIFY_SOURCE)
 add_library(es_doctest_main OBJECT main.cpp)
 target_include_directories(es_doctest_main PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(es_doctest_main PUBLIC tp_doctest)
+# With clang, doctest includes <ciso646>, which has a #warning, and its __COUNTER__ counts as our own.
+target_compile_options(es_doctest_main PUBLIC "$<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions;-Wno-cpp>")
 # An exception in an assertion then ends its test case, which saves a `try` for each assertion.
 target_compile_definitions(es_doctest_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
