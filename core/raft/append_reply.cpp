@@ -17,6 +17,8 @@ void Raft::on(const Message& message, const AppendReply& reply) {
     peer.inflight.acknowledge(reply.index);
   } else if (peer.state == ProgressState::kProbe || peer.match >= log_.base_index()) {
     peer.become_replicate();
+  } else {
+    peer.transfer.restart_timer(now_ticks_);
   }
   advance_commit();
   send_all(message.from);

@@ -15,6 +15,7 @@ class RoundTrip {
   void add_sample(int64_t ticks, uint64_t bytes);
   // Doubles the timeout after a chunk timed out (RFC 6298 §5.5).
   void back_off();
+  void end_back_off() { backoff_exponent_ = 0; }
   // The retransmission timeout for a chunk of `bytes`, from 1 to kMaxTicks.
   int64_t timeout_ticks(uint64_t bytes) const;
 

@@ -39,6 +39,12 @@ class SnapshotTransfer {
   // Continues at `arrived_bytes`, with smaller chunks and longer timeouts.
   void resume(uint64_t arrived_bytes);
   void connection_lost() { connection_lost_ = true; }
+  // The peer has acknowledged earlier entries, so the timer starts anew (RFC 6298 §5.3). A peer drops
+  // chunks while its disk stalls, and must not wait as long again afterwards.
+  void restart_timer(int64_t now_ticks) {
+    sent_tick_ = now_ticks;
+    round_trip_.end_back_off();
+  }
   int64_t sent_tick() const { return sent_tick_; }
 
  private:
