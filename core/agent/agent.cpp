@@ -41,7 +41,14 @@ void Agent::session_closed() {
 }
 
 void Agent::cluster_restored(Instant now) {
-  if (!controller_.is_offline()) offline_at_ = now + kOfflineDelayAfterRestore;
+  if (controller_.is_offline()) return;
+  offline_at_ = now + kOfflineDelayAfterRestore;
+  // A task that an old leader has just assigned must not start, because its slot may have other data.
+  for (auto& [id, local] : controller_.tasks().assigned) {
+    if (local.container == ContainerPhase::kPreparing ||
+        local.container == ContainerPhase::kPrepared)
+      local.task.connectivity = Connectivity::kDisconnected;
+  }
 }
 
 void Agent::reset_session(uint64_t session) {

@@ -12,6 +12,7 @@ void update_status(WallTime wall, LocalTask& local, TaskState state, std::string
   if (local.logged_terminal_status && is_terminal(state)) {
     local.status = *local.logged_terminal_status;
     local.reported = true;
+    local.is_restored = false;  // The leader of a restored cluster may not know of this end.
     return;
   }
   if (state < local.status.state) return;

@@ -9,9 +9,6 @@ namespace es::sim {
 
 std::string VolumeInvariants::check(Board& board, const std::vector<state::Event>& events) {
   owners_[board.id()] = &board;
-  if (board.is_up() && board.node()->has_session() &&
-      board.node()->membership().restored_at != WallTime{})
-    std::erase_if(lost_directories_, [&](const auto& one) { return std::get<0>(one) == &board; });
   for (const state::Event& event : events) {
     if (const auto* service = std::get_if<state::Altered<Service>>(&event)) {
       const ServiceSpec& spec = service->object().spec;
@@ -27,7 +24,11 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
       if (tables->cluster()->restored_at != WallTime{} && owner != nullptr) {
         const auto node = tables->node(copy->node_id);
         const bool is_given_up = copy->state == CopyState::kAbandoned && !copy->set_aside->verdict;
-        if (is_given_up)
+        if (is_given_up && (!node || node->is_unconfirmed) &&
+            copy->meta.updated_at >= tables->cluster()->restored_at)
+          chosen_data_.insert(lineage_of(*copy).data);
+        if (is_given_up ||
+            (copy->state == CopyState::kAbandoned && chosen_data_.contains(lineage_of(*copy).data)))
           reachable_.erase(copy->created_at);
         else if (node && !node->is_unconfirmed && copy->exists() && !copy->is_old_copy())
           reachable_[copy->created_at] = owner;
@@ -85,10 +86,6 @@ void VolumeInvariants::restored(const std::vector<const Board*>& found) {
                 [&](const auto& one) { return std::ranges::count(found, one.second) == 0; });
   const auto service_of = [](const std::string& slot) { return slot.substr(0, slot.rfind('.')); };
   const auto before = uses_;
-  for (const auto& [use, last] : before) {
-    if (use.second.starts_with('/') && std::ranges::count(found, last.board) == 0)
-      lost_directories_.emplace(last.board, use.first, use.second);
-  }
   std::erase_if(uses_, [&](const auto& use) {
     const auto& [slot, volume] = use.first;
     const auto copies = std::ranges::count_if(owners_, [&](const auto& one) {
@@ -187,7 +184,6 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   if (board.is_up() && !board.node()->agent().volumes().assignments() &&
       abandoned_paths_.contains({&board, opening.volume.name}))
     return {};
-  if (lost_directories_.contains({&board, slot, opening.volume.name})) return {};
 
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});

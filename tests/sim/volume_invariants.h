@@ -9,7 +9,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -53,9 +52,8 @@ class VolumeInvariants {
   // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
   // The value is the log index of the last change before that.
   std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;
-  // The same holds for a board that a restore has not found, until it has a session with the restored
-  // cluster. These are its slots and their directories.
-  std::set<std::tuple<const Board*, std::string, std::string>> lost_directories_;
+  // A user has given up a lost copy of this data, and so also its descendants on boards that return.
+  std::set<uint64_t> chosen_data_;
   // The boards that have received the copies with these names and times of creation.
   std::map<std::pair<std::string, WallTime>, const Board*> moved_;
   std::set<std::string> start_first_;  // names of services

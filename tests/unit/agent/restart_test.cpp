@@ -27,6 +27,38 @@ TEST_CASE(
   CHECK(agent.tasks().at(id_of(1)).status.state == TaskState::kRunning);
 }
 
+// Seeds 2008908 and 4032972.
+TEST_CASE("a task of an old leader starts after a restore only if the new one assigns it, too") {
+  Bench bench;
+  REQUIRE(bench.assign({task(1), task(2)}));
+  bench.agent.cluster_restored(Instant{0});
+  bench.prepare(1);
+  bench.prepare(2);
+  CHECK(taken<StartContainer>(bench.agent).empty());
+  bench.open(kSession + 1);
+  REQUIRE(bench.assign({task(2)}));
+  const auto started = taken<StartContainer>(bench.agent);
+  REQUIRE(started.size() == 1);
+  CHECK(started[0].config.task == id_of(2));
+}
+
+// Seed 4026748.
+TEST_CASE("an end that a task has taken from the log is reported in the next session") {
+  Bench bench;
+  TaskStatus ready;
+  ready.state = TaskState::kReady;
+  bench.agent.restore(Instant{0}, kWall, {{task(1, TaskState::kReady), ready}}, {});
+  bench.open(kSession);
+  Task ended = task(1, TaskState::kShutdown);
+  ended.status.state = TaskState::kShutdown;
+  REQUIRE(bench.assign({ended}));
+  bench.open(kSession + 1);
+  const auto report = bench.agent.take_report(Instant{0}, nothing_unsaved);
+  REQUIRE(report);
+  REQUIRE(report->observations.size() == 1);
+  CHECK(report->observations[0].status.state == TaskState::kShutdown);
+}
+
 TEST_CASE("each new desired state is saved for a boot without a leader") {
   Bench bench;
   const auto last_record = [&](uint64_t id) {
