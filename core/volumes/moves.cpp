@@ -139,6 +139,21 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
   return {};
 }
 
+std::vector<VolumeMirror> promotable_mirrors(const state::Draft& draft,
+                                             const state::Liveness& liveness,
+                                             const VolumeCopy& copy) {
+  std::vector<VolumeMirror> found(copy.mirrors.rbegin(), copy.mirrors.rend());
+  std::erase_if(found, [&](const VolumeMirror& one) {
+    return !one.is_complete || one.is_discarded || !draft.node(one.node_id) ||
+           liveness.of(one.node_id) != NodeState::kReady;
+  });
+  std::ranges::stable_sort(found, std::greater(), [&](const VolumeMirror& one) {
+    return std::tuple(-one.age_at_loss.value_or(Duration{INT64_MAX}).ns, one.lineage.stamp,
+                      !state::copy_on(draft, copy.name, one.node_id));
+  });
+  return found;
+}
+
 void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng) {
   if (copy.mirror_on(node) != nullptr) return;
   if (copy.is_mirrored() && state::newest_mirror(copy)) ++copy.mirror->requested_comparisons;

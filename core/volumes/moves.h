@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "core/base/prng.h"
 #include "core/base/result.h"
@@ -32,6 +33,12 @@ Status check_no_host_path(const VolumeCopies& copies);
 // Errors: kPrecondition if the copies, which are mounted_together(), cannot leave their node now.
 Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
                      const VolumeCopies& copies);
+
+// Returns the complete mirrors of the copy on nodes that are ready. The first is the one to promote: the
+// newest, and of equal ones, one whose node has no other volume of that name.
+std::vector<VolumeMirror> promotable_mirrors(const state::Draft& draft,
+                                             const state::Liveness& liveness,
+                                             const VolumeCopy& copy);
 
 // Adds a mirror on the node, unless there is one.
 void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng);

@@ -67,10 +67,8 @@ Result<NodeId> newer_mirror(const state::Draft& draft, const RestoreRequest& req
                             const state::Ref<VolumeCopy>& copy) {
   const VolumeCopies group = mounted_together(draft, copy);
   const state::Liveness confirmed = confirmed_nodes(draft);
-  for (const VolumeMirror& mirror : copy->mirrors) {
-    if (!mirror.is_complete || mirror.is_discarded ||
-        confirmed.of(mirror.node_id) != NodeState::kReady)
-      continue;
+  const std::vector<VolumeMirror> mirrors = promotable_mirrors(draft, confirmed, *copy);
+  for (const VolumeMirror& mirror : mirrors) {
     LineageVerdict verdict;
     bool has_group = true;
     for (const state::Ref<VolumeCopy>& member : group) {
@@ -84,7 +82,7 @@ Result<NodeId> newer_mirror(const state::Draft& draft, const RestoreRequest& req
     // A backup reads the stamp before the files, so a mirror with the same stamp has nothing newer.
     if (verdict.kinship == Kinship::kAncestor || verdict.rule == LineageRule::kEqualStamps)
       continue;
-    if (verdict.kinship == Kinship::kDescendant && has_group &&
+    if (verdict.kinship == Kinship::kDescendant && has_group && &mirror == mirrors.data() &&
         OwnerCheck(draft, confirmed, group).why_ineligible(mirror.node_id).empty())
       return mirror.node_id;
     return conflict(state::hostname_of(draft, mirror.node_id) +

@@ -1,5 +1,6 @@
 #include "core/orchestrator/commands/restore.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/ascii.h"
@@ -50,6 +51,15 @@ Result<CommandResult> restore_directory(const RestoreVolume& command, state::Dra
   return CommandResult{copy.id.to_string(), {}};
 }
 
+// Returns true if a board has returned with newer data, for which the import has been set aside already.
+bool has_import_lost(const RestoreVolume& command, const state::Draft& draft) {
+  return !state::copy_on(draft, command.name, command.from) &&
+         std::ranges::any_of(draft.copies_on(command.to), [&](const state::Ref<VolumeCopy>& copy) {
+           return copy->set_aside && copy->set_aside->verdict &&
+                  copy->set_aside->original_name == command.name;
+         });
+}
+
 }  // namespace
 
 // Anybody with the worker token can choose a name, so a name never brings the role of a manager.
@@ -81,6 +91,8 @@ Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft&
                                      const CommandContext& context) {
   if (command.name.starts_with('/')) return restore_directory(command, draft, context);
   const state::Ref<VolumeCopy> imported = state::copy_on(draft, command.name, command.to);
+  if (!imported && has_import_lost(command, draft))
+    return conflict("another copy has taken its place");
   // An inventory from before the import would delete a record that is bound too early.
   if (!imported || !imported->exists())
     return not_found("volume " + command.name + " has not been reported by its new node");

@@ -213,11 +213,8 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
     return refuse("has no complete mirror; bring its disk back, or restore it from a backup; " +
                   abandon_advice(copy->name));
   }
-  VolumeCopy reachable = *copy;
-  std::erase_if(reachable.mirrors, [&](const VolumeMirror& one) {
-    return context.liveness.of(one.node_id) != NodeState::kReady || !draft.node(one.node_id);
-  });
-  const VolumeMirror* const mirror = state::newest_mirror(reachable);
+  const auto mirrors = volumes::promotable_mirrors(draft, context.liveness, *copy);
+  const VolumeMirror* const mirror = mirrors.empty() ? nullptr : &mirrors.front();
   const std::string holder = state::hostname_of(
       draft, (mirror != nullptr ? mirror : state::newest_mirror(*copy))->node_id);
   if (mirror == nullptr)

@@ -354,6 +354,52 @@ TEST_CASE("a mirror on a surviving board goes before the backup only if it is ne
   }
 }
 
+// Seed 4014724.
+TEST_CASE("a restore promotes the mirror that it has chosen") {
+  for (const uint64_t blocked_stamp : {6, 7}) {
+    CAPTURE(blocked_stamp);
+    RT restored(true);
+    for (const NodeId node : {RT::kFresh, RT::kOther}) {
+      wire::VolumeInventory inventory{{}, {{VolumeMirrorId{node.bits}, "data", true}}, {}, true};
+      inventory.mirrors[0].record.lineage = {
+          1, {10}, false, node == RT::kOther ? blocked_stamp : 6};
+      if (node == RT::kOther) inventory.volumes = {restored.stranger(2)};
+      record_survivor(restored.draft, node, {{}, {}, inventory}, restored.prng);
+    }
+    const auto target = restored.target();
+    if (blocked_stamp == 7) {
+      CHECK(target.error().message.starts_with("other has a mirror that may be newer"));
+      continue;
+    }
+    REQUIRE((target->step == RestoreStep::kPromote));
+    state::Liveness liveness;
+    for (const NodeId node : {RT::kFresh, RT::kOther}) liveness.set(node, NodeState::kReady);
+    size_t state_bytes = 0;
+    const auto promoted = execute(PromoteVolume{"data", "old"}, restored.draft,
+                                  {liveness, {}, restored.prng, state_bytes});
+    CHECK(promoted.value().id == target->node.to_string());
+  }
+}
+
+// Seed 4030444.
+TEST_CASE("a restore does not wait for an import that a newer copy has displaced") {
+  RT restored(true);
+  restored.report(RT::kOld, {});
+  VolumeSummary imported = restored.copy(RT::saved_lineage(), 1, WallTime{900});
+  record_inventory(restored.draft, RT::kOld, {imported}, restored.prng);
+  restored.report(RT::kOther, {}, {restored.descendant()});
+  REQUIRE(restored.is_set_aside(RT::kOld));
+  const auto row = state::copy_on(restored.draft, "data", RT::kOld);
+  imported.name = set_aside_name(*row);
+  imported.set_aside = row->set_aside;
+  record_inventory(restored.draft, RT::kOld, {imported}, restored.prng);
+  REQUIRE_FALSE(state::copy_on(restored.draft, "data", RT::kOld));
+  size_t state_bytes = 0;
+  const auto bound = execute(RestoreVolume{"data", RT::kOld, RT::kOld}, restored.draft,
+                             {{}, {}, restored.prng, state_bytes});
+  CHECK(bound.error().code == Errc::kConflict);
+}
+
 TEST_CASE("a mirror from after the backup is left to be set aside when the old owner returns") {
   RT restored(true);
   const wire::VolumeInventory inventory{{}, {{VolumeMirrorId{{6, 1}}, "data", true}}, {}, true};
