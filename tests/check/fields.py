@@ -29,7 +29,8 @@ def read_layouts(program):
     names = re.findall(r"LayoutOf<(.*?) ?>::value", re.sub(r"\bes::|\(anonymous namespace\)::", "", names))
     with tempfile.TemporaryDirectory() as directory:
         library = f"{directory}/print_layouts.so"
-        subprocess.run([*CLANG, "-shared", "-fPIC", "-I.", "tests/check/print_layouts.cpp", *LINK_FLAGS, "-o", library], cwd=ROOT, check=True)
+        subprocess.run([*CLANG, "-shared", "-fPIC", "-I.", "tests/check/print_layouts.cpp", *LINK_FLAGS, "-o", library],
+                       cwd=ROOT, check=True)
         lines = subprocess.check_output([program], input="\n".join(symbols), env={"LD_PRELOAD": library}, text=True).splitlines()
     return {int(address, 16): (name, level, form, parts)
             for address, name, (level, form, *parts) in zip(symbols, names, map(json.loads, lines), strict=True)}
