@@ -46,13 +46,14 @@ struct LargeTree : MirroredTree {
   bool is_skipped = false;
 };
 
-// Makes more events than the kernel's queue and the list of suspects have room for.
+// Makes more events than the kernel's queue and the list of suspects have room for together. Those that
+// are still in the queue when the directory is removed make nothing suspect.
 void overflow(const std::string& root) {
   const std::string directory = root + "/flood";
   REQUIRE(mkdir(directory.c_str(), 0700) == 0);
   std::string name = directory + "/" + std::string(240, 'x');
   write_at(name, 0, "");
-  for (int i = 0; i < 15'000; ++i) {
+  for (int i = 0; i < 32'000; ++i) {
     const std::string next = directory + "/" + std::string(240, 'x') + std::to_string(i);
     REQUIRE(rename(std::exchange(name, next).c_str(), next.c_str()) == 0);
   }
