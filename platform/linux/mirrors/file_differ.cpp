@@ -44,8 +44,8 @@ class FileDiffer {
       ES_CHECK(emit({.kind = Record::kResize, .path = file_.path, .length = size}));
     for (const Extent range : ranges) ES_CHECK(diff_range(range));
     entry_.epoch = changes_ ? changes_->epoch : 0;
-    index_.files.set_layout(
-        entry_, entry_.epoch == 0 ? Layout() : Layout{changes_->mappings, std::move(unsettled_)});
+    index_.files.set_layout(entry_,
+                            entry_.epoch == 0 ? Layout() : Layout{changes_->mappings, unsettled_});
     return {};
   }
 
