@@ -58,7 +58,9 @@ def library_path():
 
 def libraries_of(programs):
     """The paths of the shared libraries that the programs need, with the loader."""
-    needed = subprocess.run(["ldd", *programs], env={**os.environ, "LD_LIBRARY_PATH": library_path()},
+    # The image has no ld.so.conf, so Debian's libraries must come before those that this machine has elsewhere.
+    search_path = f"{library_path()}:/lib/{os.uname().machine}-linux-gnu"
+    needed = subprocess.run(["ldd", *programs], env={**os.environ, "LD_LIBRARY_PATH": search_path},
                             capture_output=True, text=True, check=False).stdout
     return re.findall(r"(/\S+) \(0x", needed)
 
