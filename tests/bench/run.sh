@@ -38,7 +38,8 @@
 #              and with the binary in $ES_OTHER if it is set
 #   system     failed requests while a virtual Raspberry Pi takes one system and undoes three; takes over an hour
 #   volumes    processor time, freeze and memory of passes, backups and exports of COUNT files (default 200000), and of
-#              a second COUNT of MB in large files (default 1000), compared with rsync, restic and tar; 0 skips either
+#              a second COUNT of MB in large files (default 1000), compared with rsync, restic and tar; 0 skips either;
+#              with `memory` after both, it measures only that
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)

@@ -2,7 +2,7 @@
 """Measures passes, backups and exports of a volume with many files and of one with large files, beside rsync, restic and tar.
 
 A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. The peers have no network, and only
-restic encrypts. All caches are warm.
+restic encrypts. All caches are warm. With `memory` as the third argument, only the memory is measured, which needs less room.
 """
 import contextlib
 import glob
@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 from report import begin, row
 
@@ -22,8 +23,10 @@ from lib.lab import CACHE, Lab
 from lib.photo_library import add_photos, make_pass
 from lib.programs import shell
 
-FILES, LARGE_MB = (int(one) for one in (sys.argv[1:] + ["200000", "1000"][len(sys.argv) - 1:]))
+FILES, LARGE_MB = (int(one) for one in (sys.argv[1:3] + ["200000", "1000"][len(sys.argv) - 1:]))
+IS_ONLY_MEMORY = sys.argv[3:] == ["memory"]
 TIMEOUT_S = 3600
+FILES_OF_VOLUME = "volumes/data/_data"
 TASK = "while usleep 20000; do [ -e /data/busy ] && read now idle </proc/uptime && echo $now >>/data/clock; done"
 PEER_ENVIRONMENT = {**os.environ, "RESTIC_PASSWORD": "a long passphrase",
                     "LD_LIBRARY_PATH": f"{CACHE}/rsync/usr/lib/{os.uname().machine}-linux-gnu"}
@@ -72,54 +75,67 @@ class Meter(threading.Thread):
         return processor_s(()) - before
 
 
+def compare_with_peers(lab: Lab, meter: Meter, back_up: Callable[[], None], title: str, targets: dict[str, float]) -> None:
+    manager, owner, holder = lab["m1"], lab["w1"], lab["w2"]
+    source, copy = f"{owner.data_dir}/{FILES_OF_VOLUME}", f"{owner.data_dir}/copy"
+    seen = f"/proc/{owner.pid}/root{source}"
+    restic = f"{CACHE}/restic/usr/bin/restic -q --no-cache -r {copy}"
+    rsync = f"{CACHE}/rsync/usr/bin/rsync -aH --delete {source}/ {copy}"
+
+    def compare(name, work, script):
+        own_s, peer_s = meter.cost_s(work), meter.peer_s(owner, script)
+        row(f"{title}: {name}", own_s, "s", digits=2)
+        row(f"  against {os.path.basename(script.split()[0])}", own_s / peer_s, "x", targets.get(name), 2)
+
+    def to_nowhere(*words):
+        subprocess.run([lab.binary, "--run-dir", manager.run_dir, *words], stdout=subprocess.DEVNULL, check=True)
+
+    open(f"{seen}/busy", "w").close()
+    compare("first backup", back_up, f"{restic} init; {restic} backup {source}")
+    add_photos(f"{seen}/new", 20, 900)
+    compare("second backup", lambda: manager.es("backup", "run", timeout=TIMEOUT_S), f"{restic} backup {source}")
+    owner.machine.run("rm", "-r", copy, f"{source}/busy", timeout=TIMEOUT_S)
+    tar = f"tar -C {source} -c . | cat >/dev/null"
+    compare("export", lambda: to_nowhere("volume", "export", "data"), tar)
+    compare("cp", lambda: to_nowhere("cp", "app:/data", "-"), tar)
+    compare("first pass", lambda: make_pass(manager, holder, "data", TIMEOUT_S), rsync)
+    make_pass(manager, holder, "data")
+    os.unlink(f"{seen}/clock")
+    open(f"{seen}/busy", "w").close()
+    time.sleep(0.3)
+    compare("pass while a task appends", lambda: make_pass(manager, holder, "data"), rsync)
+    times = [float(one) for one in open(f"{seen}/clock").read().split()]
+    row(f"{title}: freeze", max(later - earlier for earlier, later in zip(times, times[1:])), "s", 0.25, 2)
+
+
 def measure(title, count, size_bytes, targets):
     with Lab() as lab:
         room_mib = count * max(size_bytes, 4_600) // 900_000 + 300
         for name in ("m1", "w1", "w2"):
             mount_card(lab.board(name), 3 * room_mib, inodes=3 * count + 20_000)
         manager = lab.form(("m1",), ("w1", "w2"))
-        owner, holder = lab["w1"], lab["w2"]
+        owner = lab["w1"]
         holder_state = ("node", "update", "w2", "--availability")
         manager.es(*holder_state, "pause")
         manager.es("service", "create", "--name", "app", "--constraint", "node.role==worker", "--stop-grace-period", "0s",
                    "--mount", "source=data,target=/data", *shell(TASK))
         manager.es(*holder_state, "active")
-        source, copy = f"{owner.data_dir}/volumes/data/_data", f"{owner.data_dir}/copy"
-        seen = f"/proc/{owner.pid}/root{source}"
-        add_photos(seen, count, size_bytes)
+        source = f"{owner.data_dir}/{FILES_OF_VOLUME}"
+        add_photos(f"/proc/{owner.pid}/root{source}", count, size_bytes, is_compressible=IS_ONLY_MEMORY)
         owner.machine.run("sync", "-f", source)
         disk = BackupDisk(manager, 2 * room_mib)
         disk.mount()
         meter = Meter(list(lab.boards.values()))
-        restic = f"{CACHE}/restic/usr/bin/restic -q --no-cache -r {copy}"
-        rsync = f"{CACHE}/rsync/usr/bin/rsync -aH --delete {source}/ {copy}"
 
-        def compare(name, work, script):
-            own_s, peer_s = meter.cost_s(work), meter.peer_s(owner, script)
-            row(f"{title}: {name}", own_s, "s", digits=2)
-            row(f"  against {os.path.basename(script.split()[0])}", own_s / peer_s, "x", targets.get(name), 2)
+        def back_up() -> None:
+            manager.es("backup", "schedule", *key_flags(lab), "--no-images", "--node", "m1", "--dir", disk.mount_point, YEARLY,
+                       timeout=TIMEOUT_S)
 
-        def to_nowhere(*words):
-            subprocess.run([lab.binary, "--run-dir", manager.run_dir, *words], stdout=subprocess.DEVNULL, check=True)
-
-        open(f"{seen}/busy", "w").close()
-        compare("first backup", lambda: manager.es("backup", "schedule", *key_flags(lab), "--no-images", "--node", "m1",
-                                                   "--dir", disk.mount_point, YEARLY, timeout=TIMEOUT_S),
-                f"{restic} init; {restic} backup {source}")
-        add_photos(f"{seen}/new", 20, 900)
-        compare("second backup", lambda: manager.es("backup", "run", timeout=TIMEOUT_S), f"{restic} backup {source}")
-        owner.machine.run("rm", "-r", copy, f"{source}/busy", timeout=TIMEOUT_S)
-        tar = f"tar -C {source} -c . | cat >/dev/null"
-        compare("export", lambda: to_nowhere("volume", "export", "data"), tar)
-        compare("cp", lambda: to_nowhere("cp", "app:/data", "-"), tar)
-        compare("first pass", lambda: make_pass(manager, holder, "data", TIMEOUT_S), rsync)
-        make_pass(manager, holder, "data")
-        os.unlink(f"{seen}/clock")
-        open(f"{seen}/busy", "w").close()
-        time.sleep(0.3)
-        compare("pass while a task appends", lambda: make_pass(manager, holder, "data"), rsync)
-        times = [float(one) for one in open(f"{seen}/clock").read().split()]
-        row(f"{title}: freeze", max(later - earlier for earlier, later in zip(times, times[1:])), "s", 0.25, 2)
+        if IS_ONLY_MEMORY:
+            owner.machine.run("mount", "-o", "remount,discard", owner.data_dir)  # The move then frees the room for the restore.
+            back_up()
+        else:
+            compare_with_peers(lab, meter, back_up, title, targets)
         manager.es("volume", "move", "data", "w2", timeout=TIMEOUT_S)
         manager.es("volume", "restore", *key_flags(lab), disk.files("*.backup")[-1].name, "data", timeout=TIMEOUT_S)
         row(f"{title}: memory, with a move and a restore", meter.peak_mib, "MiB", 64)

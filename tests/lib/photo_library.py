@@ -10,7 +10,7 @@ FILES_PER_DIRECTORY = 50
 _AGES = itertools.count(600)
 
 
-def add_photos(root, count, size_bytes):
+def add_photos(root, count, size_bytes, is_compressible=False):
     """Files without a size are made much faster."""
     for number in range(count):
         directory = f"{root}/upload/{number // FILES_PER_DIRECTORY:05x}"
@@ -21,7 +21,7 @@ def add_photos(root, count, size_bytes):
             os.mknod(path)
             continue
         with open(path, "wb") as file:
-            file.write(os.urandom(size_bytes))
+            file.write((os.urandom(1000) * (size_bytes // 1000 + 1))[:size_bytes] if is_compressible else os.urandom(size_bytes))
 
 
 def make_pass(manager, holder, volume, timeout=600):
