@@ -161,6 +161,11 @@ if(ES_WARNINGS_AS_ERRORS AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_C
   list(APPEND ES_OWN_FLAGS -Werror)
 endif()
 
+# libstdc++ asks to unroll some loops, and clang warns in our code if it cannot.
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  list(APPEND ES_OWN_FLAGS -Wno-pass-failed)
+endif()
+
 # Sanitizer builds are for running: other builds show warnings, and GCC also warns about the checks
 # that sanitizers add.
 if(ES_SANITIZE AND NOT ES_SANITIZE MATCHES fuzzer)
