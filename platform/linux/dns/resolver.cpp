@@ -103,8 +103,8 @@ Status keep_answer(const Resolver& resolver, const std::string& name, const Addr
   ES_TRY(const os::FileHandle lock, lock_answers(resolver.run_dir, cancellation));
   // Without the card, the answer counts as saved, so that it does not use up the rewrite of the day.
   const bool has_card = !resolver.data_dir.empty();
-  const LastAnswers saved = has_card ? read_answers(resolver.data_dir).value_or(LastAnswers())
-                                     : LastAnswers{{LastAnswer{answer_key(name), addresses}}};
+  LastAnswers saved{{LastAnswer{answer_key(name), addresses}}};
+  if (has_card) saved = read_answers(resolver.data_dir).value_or(LastAnswers());
   LastAnswers answers = read_answers(resolver.run_dir).value_or(has_card ? saved : LastAnswers());
   const std::string old_bytes = wire::encode(answers);
   const bool must_save = answers.record(os::steady_now(), answer_key(name), addresses, saved);
