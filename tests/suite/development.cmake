@@ -42,7 +42,7 @@ es_test(lint.can_fail COMMAND ${pytest} tests/toolchain/test_new_code.py)
 set(tier full)
 set(product ${CMAKE_HOST_SYSTEM_PROCESSOR})
 es_test(toolchain.guide_site NEEDS tools.guide COMMAND ${pytest} tests/toolchain/test_guide_site.py)
-foreach(unit cli daemon distribution gossip growth linux_layers linux_mirrors linux_store node state) # check.scripts fails if another has such cases
+foreach(unit cli daemon distribution gossip growth linux_dataplane linux_layers linux_mirrors linux_store node state) # check.scripts fails if another has such cases
   es_test(unit.${unit}.slow FIRST USES background NEEDS build.units
           COMMAND ${programs}/unit_${unit} --test-case=slow:* --source-file-exclude=*/stalled_disk_test.cpp)
 endforeach()

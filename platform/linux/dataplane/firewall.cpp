@@ -226,10 +226,8 @@ void add_anti_spoofing(const Table& table) {
   out.add(out.rule().vxlan_vni(table.rules.tunnel).notrack());
 }
 
-void add_dnat(const Table& table) {
-  const IpRange loopback = table.loopback();
-  const Chain inbound =
-      table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDstNatPriority});
+void add_inbound_dnat(const Table& table, const char* name, int32_t priority) {
+  const Chain inbound = table.add_chain(name, {"nat", nft::Hook::kPreRouting, priority});
   inbound.add(inbound.rule().vmap_daddr(kVipMap));
   if (table.family == Family::kIpv4) {
     // The probes of other nodes must be forwarded, like packets to a task.
@@ -238,13 +236,26 @@ void add_dnat(const Table& table) {
   }
   // A neighbour can send packets to 127.0.0.1, too. The kernel would drop them only after this
   // chain.
-  inbound.add(inbound.rule().daddr_not(loopback).vmap_local_dport(kPublishedPortMap));
-  const Chain from_node =
-      table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDstNatPriority});
+  inbound.add(inbound.rule().daddr_not(table.loopback()).vmap_local_dport(kPublishedPortMap));
+}
+
+void add_output_dnat(const Table& table, const char* name, int32_t priority) {
+  const IpRange loopback = table.loopback();
+  const Chain from_node = table.add_chain(name, {"nat", nft::Hook::kOutput, priority});
   from_node.add(from_node.rule().daddr_not(loopback).vmap_local_dport(kPublishedPortMap));
   from_node.add(from_node.rule().daddr(loopback).vmap_local_dport(kLocalhostPortMap));
   for (const IpRange& address : table.local_static_addresses())
     from_node.add(from_node.rule().daddr(address).vmap_daddr(kVipMap));
+}
+
+// Each hook has the same chain twice, so that no change of the rules refuses a connection. On Linux 7.3, a packet
+// that is in a chain during a commit keeps the old rules, but finds their maps empty. The second chain then gives it
+// the new rules. A packet that the first chain has translated skips the second one.
+void add_dnat(const Table& table) {
+  add_inbound_dnat(table, "inbound", kDstNatPriority);
+  add_inbound_dnat(table, "inbound_again", kDstNatPriority + 1);
+  add_output_dnat(table, "from_node", kDstNatPriority);
+  add_output_dnat(table, "from_node_again", kDstNatPriority + 1);
 }
 
 // Marks connections from other nodes, so that their replies return through the same node.
