@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/stack.h"
+#include "core/volumes/moves.h"
 #include "tests/sim/copy_invariants.h"
 
 namespace es::sim {
@@ -52,6 +53,9 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
       const state::Draft draft(*tables);
       if (const Status sound = check_copies(draft, copy->object().name); !sound.ok())
         return sound.error().message;
+      if (copy->after && has_lost_with_group(draft, *copy->after) &&
+          !(copy->before && copy->before->set_aside))
+        lost_with_group_.insert(copy->after->created_at);
     }
     if (copy != nullptr && copy->after) {
       // A manager that boots applies old changes again, which do not bind the directory anew.
@@ -140,12 +144,28 @@ std::string VolumeInvariants::check_failover(const state::Tables& tables, const 
   return {};
 }
 
+bool VolumeInvariants::has_lost_with_group(const state::Draft& draft, const VolumeCopy& copy) {
+  if (!copy.set_aside || !copy.set_aside->verdict) return false;
+  for (const auto& winner : draft.copies_named(copy.name)) {
+    const Board* const board = owners_[winner->node_id];
+    if (winner->state != CopyState::kBound || board == nullptr) continue;
+    for (const auto& member : volumes::mounted_together(draft, winner)) {
+      const auto volume = board->runtime().volumes().find(member->name);
+      if (member != winner && volume != board->runtime().volumes().end() &&
+          volume->second.record.lineage.is_opened)
+        return true;
+    }
+  }
+  return false;
+}
+
 std::string VolumeInvariants::check_descent(const Board& board,
                                             const VolumeOpening& opening) const {
   const std::vector<uint64_t>& earlier = board.runtime().script().earlier_states;
   const uint64_t opened = earlier[number_of(opening.volume, kStateLabel)];
   if (opened == 0 || opening.slot.empty()) return {};
   for (const auto& [created_at, other] : reachable_) {
+    if (lost_with_group_.contains(created_at)) continue;
     for (const auto& [name, volume] : other->runtime().volumes()) {
       const std::string& original = volume.set_aside ? volume.set_aside->original_name : name;
       if (other == &board || volume.created_at != created_at || original != opening.volume.name)
@@ -181,9 +201,10 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
   if (slot.empty() || abandoned_.contains(opening.volume.created_at)) return {};
-  if (board.is_up() && !board.node()->agent().volumes().assignments() &&
-      abandoned_paths_.contains({&board, opening.volume.name}))
-    return {};
+  if (board.is_up() && abandoned_paths_.contains({&board, opening.volume.name})) {
+    const auto& told = board.node()->agent().volumes().assignments();
+    if (!told || std::ranges::contains(told->bound_paths, opening.volume.name)) return {};
+  }
 
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});

@@ -37,6 +37,9 @@ class VolumeInvariants {
 
   std::string check_opening(const Board& board, const VolumeOpening& opening);
   std::string check_descent(const Board& board, const VolumeOpening& opening) const;
+  // Returns true if `copy` is set aside for a copy beside which a task has opened another volume of the
+  // group. A group gets one decision, so even a descendant loses then.
+  bool has_lost_with_group(const state::Draft& draft, const VolumeCopy& copy);
   // `old`: a copy that a committed change has abandoned after a move.
   std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
@@ -49,7 +52,8 @@ class VolumeInvariants {
   std::set<WallTime> abandoned_;
   // The copies that the restored cluster knows of, and that no user has given up, with their boards.
   std::map<WallTime, const Board*> reachable_;
-  // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
+  std::set<WallTime> lost_with_group_;
+  // Until a leader tells it, a board may start its task on a host directory that was abandoned.
   // The value is the log index of the last change before that.
   std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;
   // A user has given up a lost copy of this data, and so also its descendants on boards that return.
