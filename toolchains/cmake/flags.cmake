@@ -34,6 +34,8 @@ if(CCACHE_PROGRAM AND ES_PINNED_LIBRARIES)
   endif()
   if(ES_CLIENT) # each build directory has its own script that runs zig, and zig's cache is not shared between checkouts
     list(INSERT launcher 1 CCACHE_COMPILERTYPE=clang "CCACHE_COMPILERCHECK=%compiler% --version")
+  elseif(ES_PRODUCT) # The time of GCC's file says only when setup has unpacked it, so a container or a new cache would compile all again.
+    list(INSERT launcher 1 "CCACHE_COMPILERCHECK=%compiler% --version")
   endif()
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
