@@ -73,6 +73,10 @@ def test_crash_update_drain_and_power_cut(lab):
         manager.es("node", "update", "--availability", "active", "w2")
         manager.es("node", "update", "--availability", "drain", "w1")
 
+    def history():
+        """The logs of RabbitMQ tell a new host name or an empty volume from a loss in its own files."""
+        return "".join(manager.call("service", *words, "queue").stdout for words in (["ps", "--no-trunc"], ["logs", "--raw"]))
+
     assert write_to_both(lab) == [1, 1]
     for count, event in enumerate((crash, lambda name: manager.es("service", "update", "-d", "--force", name), drain), 2):
         before = {name: manager.wait_running(name, 1)[0]["ID"] for name in servers}
@@ -80,9 +84,9 @@ def test_crash_update_drain_and_power_cut(lab):
             event(name)
         for name in servers:
             wait_for("a new task", lambda: {task["ID"] for task in manager.running(name)} - {before[name]}, START_TIMEOUT_S, 0.5)
-        assert write_to_both(lab) == [count, count]
+        assert write_to_both(lab) == [count, count], history()
     assert set(manager.placement("db")) == {"w2"}
     power_off_site(lab)
     for board in lab.boards.values():
         board.power_on()
-    assert write_to_both(lab) == [5, 5]
+    assert write_to_both(lab) == [5, 5], history()
