@@ -56,6 +56,7 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
       if (copy->after && has_lost_with_group(draft, *copy->after) &&
           !(copy->before && copy->before->set_aside))
         lost_with_group_.insert(copy->after->created_at);
+      if (copy->before && copy->after) note_returned_slots(draft, *copy->before, *copy->after);
     }
     if (copy != nullptr && copy->after) {
       // A manager that boots applies old changes again, which do not bind the directory anew.
@@ -159,6 +160,20 @@ bool VolumeInvariants::has_lost_with_group(const state::Draft& draft, const Volu
   return false;
 }
 
+void VolumeInvariants::note_returned_slots(const state::Draft& draft, const VolumeCopy& before,
+                                           const VolumeCopy& after) {
+  if (before.presence != CopyPresence::kExpected) return;
+  for (const VolumeClaim& claim : before.claims) {
+    const auto has_its_data = [&](const auto& other) {
+      return other->is_provisional && other->has_claim(claim);
+    };
+    if (!after.has_claim(claim) &&
+        std::ranges::any_of(draft.copies_named(after.name), has_its_data))
+      returned_slots_.emplace(claim.service + "." + std::to_string(claim.slot), after.name,
+                              owners_[after.node_id]);
+  }
+}
+
 std::string VolumeInvariants::check_descent(const Board& board,
                                             const VolumeOpening& opening) const {
   const std::vector<uint64_t>& earlier = board.runtime().script().earlier_states;
@@ -209,6 +224,7 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});
   if (last.board == nullptr || last.board == &board || abandoned_.contains(last.copy)) return {};
+  if (returned_slots_.erase({slot, opening.volume.name, last.board}) > 0) return {};
   if (opening.volume.name.starts_with('/'))
     return "for " + slot + ", whose directory is on " + last.board->name();
   const auto& volumes = last.board->runtime().volumes();

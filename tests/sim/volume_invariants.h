@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -40,6 +41,10 @@ class VolumeInvariants {
   // Returns true if `copy` is set aside for a copy beside which a task has opened another volume of the
   // group. A group gets one decision, so even a descendant loses then.
   bool has_lost_with_group(const state::Draft& draft, const VolumeCopy& copy);
+  // A slot goes back to its surviving data as long as no board has reported its new, empty copy. A task
+  // may have opened that copy by then, which no leader can know.
+  void note_returned_slots(const state::Draft& draft, const VolumeCopy& before,
+                           const VolumeCopy& after);
   // `old`: a copy that a committed change has abandoned after a move.
   std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
@@ -53,6 +58,8 @@ class VolumeInvariants {
   // The copies that the restored cluster knows of, and that no user has given up, with their boards.
   std::map<WallTime, const Board*> reachable_;
   std::set<WallTime> lost_with_group_;
+  // Each has the slot, the volume, and the board with the empty copy that the slot may leave once.
+  std::set<std::tuple<std::string, std::string, const Board*>> returned_slots_;
   // Until a leader tells it, a board may start its task on a host directory that was abandoned.
   // The value is the log index of the last change before that.
   std::map<std::pair<const Board*, std::string>, uint64_t> abandoned_paths_;
