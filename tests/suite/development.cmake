@@ -84,6 +84,7 @@ foreach(file ${files})
   endif()
 endforeach()
 es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
+set_tests_properties(build.previous PROPERTIES DEPENDS build.${product}) # Most clusters need only the product, and run meanwhile.
 foreach(commit ${commits})
   set(options NEEDS build.previous ENVIRONMENT ES_PREVIOUS=${commit})
   if(commit MATCHES "0b7c5728|d29bef3e") # That file tests the rise to the present feature level.
