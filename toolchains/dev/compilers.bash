@@ -12,15 +12,21 @@ triplet_of() { # preset of a product
 # The compiler of a product, as debian_system has unpacked it. toolchains/gcc.cmake computes the same path.
 gcc_directory() { say "$EDGESWARM_CACHE/gcc-$gcc_version/$(triplet_of "$1")"; } # preset of a product
 
-# The programs of that suite need a newer C library than this machine has, so they get the one that was unpacked with them.
+# The programs of that suite need a newer C library than this machine has, so a script starts each with the one that was unpacked with
+# it. patchelf 0.18, which Debian 13 has, cannot do this: it gives cc1 overlapping segments, and cc1 then crashes.
 use_own_libraries() { # root directory of a system
-  local libraries program
+  local libraries loader programs program
   libraries=$1/usr/lib/$(uname -m)-linux-gnu
-  while read -r program; do
-    patchelf --print-interpreter "$program" &>/dev/null || continue
-    patchelf --set-interpreter "$libraries"/ld-linux-*.so.? "$program"
-    patchelf --force-rpath --set-rpath "$libraries" "$program"
-  done < <(find "$1/usr/bin" "$1/usr/libexec" -type f -executable)
+  loader=$(realpath "$libraries"/ld-linux-*.so.?)
+  mapfile -t programs < <(find "$1/usr/bin" "$1/usr/libexec" -type f -executable ! -name '*.so' ! -name '*.elf')
+  for program in "${programs[@]}"; do
+    cmp -s -n 4 "$program" /bin/sh || continue # The first bytes tell an ELF file from a script.
+    mv "$program" "$program.elf"
+    # GCC finds its other programs by its argv[0].
+    # shellcheck disable=SC2016 # the script expands these
+    printf '#!/bin/bash\nexec %q --library-path %q --argv0 "$0" %q "$@"\n' "$loader" "$libraries" "$program.elf" >"$program"
+    chmod 755 "$program"
+  done
 }
 
 fetch_gcc() { # preset of a product

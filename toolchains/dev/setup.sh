@@ -14,7 +14,7 @@ case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
 esac
 
-build_tools=(ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils patchelf)
+build_tools=(ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils)
 lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
 test_tools=(g++ clang-format-22 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd
   openssh-client squashfs-tools)
