@@ -29,7 +29,11 @@ TEST_CASE("slow: no connection is refused while the tasks of a service change") 
   if (!can_make_networks()) return;
   constexpr int kChanges = 10'000;
   Testbed bed;
-  REQUIRE(std::system("ip link set lo up && ip route add default via 192.0.2.9") == 0);
+  // Without these, a packet that misses DNAT would be lost instead of refused, and TCP would repeat it.
+  NetlinkSocket route(NETLINK_ROUTE);
+  const auto uplink = static_cast<int>(if_nametoindex("uplink"));
+  REQUIRE(route.request(bring_up(static_cast<int>(if_nametoindex("lo"))), "test").ok());
+  REQUIRE(route.request(add_default_route(uplink, *parse_ipv4("192.0.2.9")), "test").ok());
   const NetworkId front{{1, 1}};
   const ServiceId web{{3, 3}};
   const wire::Endpoint tasks[] = {
