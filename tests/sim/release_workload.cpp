@@ -411,12 +411,13 @@ std::string ReleaseWorkload::finish(int count) {
         last->phase == ReleasePhase::kSucceeded && !before.cluster()->reboot.is_running();
     for (const state::Ref<Service>& service : drawn_services(before)) {
       // A task that has failed over returns to its board at some time, and a step whose board was
-      // away when the last release ended still runs for that release.
+      // away when the last release ended still runs for that release. A rebalance that a user has
+      // asked for goes on during the next release.
       const auto will_start = [&](const auto& task) {
         return (!task->home_node.empty() || DrawnStack::is_step(service->spec)) &&
                !is_terminal(task->status.state);
       };
-      if (is_broken(service->spec.name) ||
+      if (is_broken(service->spec.name) || service->is_rebalancing ||
           std::ranges::any_of(before.tasks_of_service(service->id), will_start))
         is_calm = false;
     }
