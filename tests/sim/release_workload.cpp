@@ -7,6 +7,7 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_view.h"
 #include "core/placement/data_group.h"
+#include "core/state/dirty.h"
 
 namespace es::sim {
 
@@ -17,6 +18,19 @@ constexpr int kSettleTimeoutSeconds = 420;
 
 std::vector<state::Ref<Service>> drawn_services(const state::Tables& tables) {
   return orchestrator::services_of(state::Draft(tables), kDrawnStackName);
+}
+
+// Returns true if tasks of the service may start for a reason that is older than the next release.
+// A rebalance goes on, a task that has failed over returns to its board, and a board that was
+// paused catches up. A step whose board was away still runs for the last release.
+bool has_starts_ahead(const state::Tables& tables, const Service& service) {
+  const auto will_start = [&](const state::Ref<Task>& task) {
+    return !is_terminal(task->status.state) &&
+           (!task->home_node.empty() || DrawnStack::is_step(service.spec) ||
+            state::is_dirty(service, *task, tables.node(task->node_id).get()));
+  };
+  return service.is_rebalancing ||
+         std::ranges::any_of(tables.tasks_of_service(service.id), will_start);
 }
 
 }  // namespace
@@ -410,16 +424,7 @@ std::string ReleaseWorkload::finish(int count) {
     bool is_calm =
         last->phase == ReleasePhase::kSucceeded && !before.cluster()->reboot.is_running();
     for (const state::Ref<Service>& service : drawn_services(before)) {
-      // A task that has failed over returns to its board at some time, and a step whose board was
-      // away when the last release ended still runs for that release. A rebalance that a user has
-      // asked for goes on during the next release.
-      const auto will_start = [&](const auto& task) {
-        return (!task->home_node.empty() || DrawnStack::is_step(service->spec)) &&
-               !is_terminal(task->status.state);
-      };
-      if (is_broken(service->spec.name) || service->is_rebalancing ||
-          std::ranges::any_of(before.tasks_of_service(service->id), will_start))
-        is_calm = false;
+      if (is_broken(service->spec.name) || has_starts_ahead(before, *service)) is_calm = false;
     }
     const orchestrator::Command command = draw_command();
     if (const auto accepted = cluster_.command(command); !accepted.ok()) {
