@@ -104,9 +104,8 @@ def host(request, base):
             os.makedirs(source, exist_ok=True)
             host.machine.run("mount", "--bind", "--mkdir", source, f"{cache}/{name}")
         if shutil.which("micromamba"):  # The container would take these from PyPI, which not every machine can reach.
-            for name, version in (("cmake", "4.4"), ("zig", "0.15.2")):
-                subprocess.run(["micromamba", "create", "-qy", "-p", f"{cache}/edgeswarm/{name}", "-c", "conda-forge", f"{name}={version}"],
-                               check=True)
+            subprocess.run(["bash", "-ec", "source toolchains/dev/compilers.bash; download_cmake; download_zig"], cwd=ROOT, check=True,
+                           env=dict(os.environ, ES_ROOT=str(ROOT), EDGESWARM_CACHE=f"{cache}/edgeswarm"))
         yield host
 
 

@@ -94,3 +94,20 @@ def test_a_network_error_is_no_reason_to_take_another_version(checkout):
     result = resolve(checkout, "mbedtls=3.6.7-3", [("3.6.6-1", "trixie"), ("3.6.7-3", "sid")], "Connection timed out")
     assert (result.returncode, result.stdout) == (1, "")
     assert "check the network" in result.stderr
+
+
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba")
+def test_a_fetched_cmake_hides_no_other_program(checkout):
+    """Its environment also has openssl and zstd."""
+    shutil.copy(TOOLCHAINS.parent / "CMakeLists.txt", checkout.root)
+    old = checkout.root / "old/cmake"
+    old.parent.mkdir()
+    old.write_text("#!/bin/sh\necho cmake version 3.25.1\n")
+    old.chmod(0o755)
+    before = checkout.run("command -v openssl zstd").stdout
+    fetched = checkout.run(f"source toolchains/dev/compilers.bash; PATH={old.parent}:$PATH fetch_cmake")
+    assert fetched.returncode == 0, fetched.stderr
+    for name in ("cmake", "ctest"):
+        assert checkout.run(f"command -v {name}").stdout == f"{checkout.root}/cache/cmake/bin/{name}\n"
+    assert checkout.run("cmake --help-module FindThreads").stdout.startswith("FindThreads")
+    assert checkout.run("command -v openssl zstd").stdout == before

@@ -27,7 +27,7 @@ case $#:${1:-}:$(id -u) in
   1:engines:0) fetch_engines || die "cannot fetch Docker and Podman; check the network, and run apt-get update" ;;
   1:docker:* | 1:e2e:* | 1:qemu:* | 1:engines:*) ;;
   1:zig:*)
-    fetch_build_tool zig 0.15.2 ziglang ziglang ||
+    download_zig ||
       die "cannot fetch zig from conda-forge or PyPI; check the network, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig"
     ;;
   1:guide:*)
