@@ -1,7 +1,9 @@
 """A Board: one machine of the cluster, its daemon, and ways to use it."""
 import contextlib
+import errno
 import http.client
 import json
+import mmap
 import os
 import re
 import shutil
@@ -9,11 +11,27 @@ import signal
 import socket
 import subprocess
 import urllib.parse
+from collections.abc import Iterator
 
 from .lan import PREFIX
 from .leftovers import cgroups_of, remove_cgroups, thaw
 from .namespaces import Machine, children_of, command_of
 from .waiting import TIMEOUT_SCALE, Failed, wait_for
+
+
+def mapped_parts(memory: int, first: int, end: int) -> Iterator[bytes]:
+    """Reads a range of /proc/PID/mem, and skips the pages that the process has unmapped since its maps were read."""
+    while first < end:
+        try:
+            part = os.pread(memory, end - first, first)
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            first += mmap.PAGESIZE
+            continue
+        assert part, "the process has ended"
+        yield part
+        first += len(part)
 
 
 class Connection(http.client.HTTPConnection):
@@ -166,7 +184,7 @@ class Board:
             for addresses, permissions, *_ in map(str.split, maps):
                 first, end = (int(one, 16) for one in addresses.split("-"))
                 if permissions == "rw-p" and end - first < 2**27:
-                    if text.encode() in os.pread(memory.fileno(), end - first, first):
+                    if any(text.encode() in part for part in mapped_parts(memory.fileno(), first, end)):
                         return True
         return False
 
