@@ -33,8 +33,9 @@ Status ClusterScenario::compose(Line& line) {
   const bool sets_failure_action = sets("update.failure_action");
   ServiceSpec& spec = file.services.begin()[index];
   ES_CHECK(take_service_options(line, spec));
-  if (sets_rollback_order) plan.rollback_order = spec.rollback.value_or({}).order;
-  if (sets_failure_action) plan.failure_action = spec.update.value_or({}).failure_action;
+  if (sets_rollback_order) plan.rollback_order = spec.rollback.value_or(UpdateConfig()).order;
+  if (sets_failure_action)
+    plan.failure_action = spec.update.value_or(UpdateConfig()).failure_action;
   return line.finish();
 }
 
