@@ -49,8 +49,8 @@ def unplugged(board):
 
 @contextlib.contextmanager
 def firewall(machine, hook, rule, family="inet"):
-    machine.run("nft", f"add table {family} wall; add chain {family} wall c {{ type filter hook {hook} priority 0; }};"
-                f"add rule {family} wall c {rule}")
+    """`rule` may be several rules, separated by semicolons."""
+    machine.run("nft", f"add table {family} wall {{ chain c {{ type filter hook {hook} priority 0; {rule}; }}; }}")
     try:
         yield
     finally:

@@ -132,7 +132,7 @@ def test_blocked_port_does_not_lead_to_clear_traffic(lab):
 
 
 def test_reboot_an_hour_behind_without_a_leader(lab):
-    """The peer knows a later handshake of this board, and has no reason to begin one itself."""
+    """The peer knows a later handshake of this board, and cannot begin one itself."""
     behind, peer = lab["n3"], lab["n1"]
     address = address_of(peer, "s_default")
 
@@ -145,7 +145,10 @@ def test_reboot_an_hour_behind_without_a_leader(lab):
         began = time.monotonic()
         wait_for("an answer", lambda: fetch(behind, address) == peer.name, 10, 0.5)
         print(f"answered after {time.monotonic() - began:.0f} s")
-    rule = "meta l4proto { tcp, udp } th dport { 123, 2377, 7946 } drop"
+    # The peer's handshakes (message type 1) must not arrive, because each would restore the session without a new peer. WireGuard
+    # begins one 15 s after a packet that got no answer.
+    rule = ("meta l4proto { tcp, udp } th dport { 123, 2377, 7946 } drop; "
+            f"ip saddr {peer.ip} ip daddr {behind.ip} udp dport 4790 @th,64,8 1 drop")
     with capture(lab) as sources, firewall(lab.lan.machine, "forward", rule, "bridge"):
         reboot(3600)
         log_size = peer.log_size()
