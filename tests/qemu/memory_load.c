@@ -1,6 +1,7 @@
 // Programs that use the memory of a small board. Each runs until it is killed.
 //   memory_load server MIB   fills a heap, and answers each line at port 80 from it and from a file
-//   memory_load idle MIB     fills a heap that shrinks to a quarter, prints "full", and sleeps
+//   memory_load idle MIB N   fills a heap that shrinks to a quarter, except for its first N MiB;
+//                            then prints "full", and sleeps
 //   memory_load KIND         takes more and more memory: heap, processes, files or kernel; or a
 //                            heap that shrinks to 60 % (mixed), or not at all (noise)
 #include <fcntl.h>
@@ -16,7 +17,8 @@
 enum { kPage = 4096, kMib = 1 << 20, kFileBytes = 20 * kMib };
 
 static char* fill(size_t bytes) {
-  char* const memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  char* const memory =
+      mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   for (size_t at = 0; at < bytes; at += kPage) memory[at] = 1;
   return memory;
 }
@@ -36,8 +38,8 @@ static void fill_with_noise(size_t percent) {
   }
 }
 
-static int idle(int mib) {
-  for (int i = 0; i < mib; ++i) fill_with_noise(25);
+static int idle(int mib, int noise_mib) {
+  for (int i = 0; i < mib; ++i) fill_with_noise(i < noise_mib ? 100 : 25);
   puts("full");
   fflush(stdout);
   return pause();
@@ -59,7 +61,8 @@ static int serve(size_t heap_bytes) {
   const int listener = socket(AF_INET, SOCK_STREAM, 0);
   const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
   if (write(table, heap, kFileBytes) != kFileBytes || fsync(table) != 0 ||
-      bind(listener, (const struct sockaddr*)&address, sizeof address) != 0 || listen(listener, 16) != 0)
+      bind(listener, (const struct sockaddr*)&address, sizeof address) != 0 ||
+      listen(listener, 16) != 0)
     return 1;
   for (;;) {
     const int client = accept(listener, NULL, NULL);
@@ -72,7 +75,7 @@ static int serve(size_t heap_bytes) {
 }
 
 int main(int count, char** words) {
-  if (count == 3 && strcmp(words[1], "idle") == 0) return idle(atoi(words[2]));
+  if (count == 4) return idle(atoi(words[2]), atoi(words[3]));
   if (count == 3) return serve((size_t)atoi(words[2]) * kMib);
   static char block[kMib];
   for (long number = 0;; ++number) {

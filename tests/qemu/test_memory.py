@@ -56,18 +56,19 @@ def board(lab, request):
     board.power_off()
 
 
-def test_idle_pages(board):
-    """A task that fits only because its idle pages shrink in zram keeps running."""
+@pytest.mark.parametrize("sizes_mib", ["330 0", "300 20"])
+def test_idle_pages(board, sizes_mib):
+    """A task that fits only because its idle pages shrink in zram keeps running, also if the first of them do not shrink."""
     if not board.has_zram:
         pytest.skip("the board has no swap")
-    board.es("service", "create", "-d", "--name", "idle", "--restart-condition", "none", *LOAD, "idle", "330")
+    board.es("service", "create", "-d", "--name", "idle", "--restart-condition", "none", *LOAD, "idle", *sizes_mib.split())
     wait_for("the full heap", lambda: "full" in board.es("service", "logs", "idle"), 120, 2)
-    (process,) = board.processes("/files/load idle 330")
+    (process,) = board.processes(f"/files/load idle {sizes_mib}")
     assert int(board.sh(f"cat {board.cgroup_of(process)}/memory.swap.current")) > 50 << 20
     assert ask(board)
     assert "evicted" not in board.es("service", "ps", "--no-trunc", "idle")
     board.es("service", "rm", "idle")
-    board.wait_processes("/files/load idle 330", 0)
+    board.wait_processes(f"/files/load idle {sizes_mib}", 0)
 
 
 @pytest.mark.parametrize("kind", KINDS)
