@@ -11,7 +11,7 @@ DESTDIR = PREFIX.parents[1]
 
 def test_units_run_the_installed_programs():
     units = "".join(path.read_text() for path in PREFIX.glob("lib/systemd/system/*"))
-    programs = set(re.findall(r"^Exec\w+=-?/(\S+)", units, re.M))
+    programs = set(re.findall(r"^Exec\w+=-?/(\S+)", units, re.M)) - {"bin/sh"}  # The shell belongs to the system.
     assert programs == {"opt/edgeswarm/bin/edgeswarm", "opt/edgeswarm/lib/edgeswarm/mount-disk"}
     assert all((DESTDIR / program).stat().st_mode & 0o777 == 0o755 for program in programs)
 
