@@ -1,5 +1,9 @@
 // What only a large volume has: events in place of a walk, summaries, and a comparison that waits.
 
+// This comes first, because other tests in this translation unit need it, and glibc before 2.36
+// cannot compile it after <linux/aio_abi.h>.
+#include <sys/mount.h>
+
 #include <linux/aio_abi.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>

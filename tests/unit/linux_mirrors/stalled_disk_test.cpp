@@ -1,6 +1,10 @@
 // A write with O_DIRECT, as MariaDB makes them, sets the ctime when it is submitted. A card may
 // complete it many seconds later, and nothing marks the file then.
 
+// This comes first, because other tests in this translation unit need it, and glibc before 2.36
+// cannot compile it after <linux/aio_abi.h>.
+#include <sys/mount.h>
+
 #include <linux/aio_abi.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
