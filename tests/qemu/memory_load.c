@@ -17,8 +17,7 @@
 enum { kPage = 4096, kMib = 1 << 20, kFileBytes = 20 * kMib };
 
 static char* fill(size_t bytes) {
-  char* const memory =
-      mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  char* const memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   for (size_t at = 0; at < bytes; at += kPage) memory[at] = 1;
   return memory;
 }
@@ -61,8 +60,7 @@ static int serve(size_t heap_bytes) {
   const int listener = socket(AF_INET, SOCK_STREAM, 0);
   const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
   if (write(table, heap, kFileBytes) != kFileBytes || fsync(table) != 0 ||
-      bind(listener, (const struct sockaddr*)&address, sizeof address) != 0 ||
-      listen(listener, 16) != 0)
+      bind(listener, (const struct sockaddr*)&address, sizeof address) != 0 || listen(listener, 16) != 0)
     return 1;
   for (;;) {
     const int client = accept(listener, NULL, NULL);
@@ -75,7 +73,7 @@ static int serve(size_t heap_bytes) {
 }
 
 int main(int count, char** words) {
-  if (count == 4) return idle(atoi(words[2]), atoi(words[3]));
+  if (count == 4 && strcmp(words[1], "idle") == 0) return idle(atoi(words[2]), atoi(words[3]));
   if (count == 3) return serve((size_t)atoi(words[2]) * kMib);
   static char block[kMib];
   for (long number = 0;; ++number) {
