@@ -61,7 +61,7 @@ es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
 
 foreach(file outages.postgresql outages.whole_site outages.failover outages.router operate.alerts board.system_update_cuts
     board.lost_channel storage.dying_owner storage.rotten_owner storage.dying_mirror storage.sound_cards lifecycle.backup_series
-    operate.tutorial)
+    operate.tutorial storage.changing_disks)
   set(options_of_${file} FIRST TIMEOUT 1800)
 endforeach()
 list(APPEND options_of_outages.postgresql ENVIRONMENT ES_OUTAGE_EVENTS=4) # each kind once; the release tier has the long series

@@ -207,6 +207,7 @@ fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
   ./dev setup e2fsprogs ethtool fish groff-base jq openssl tmux zsh "$(uname -m)" # tests make packages, which list the sources of the product
   ./dev setup python3-hypothesis tini # for tests/differential; Docker needs tini for `init: true`
+  ./dev setup btrfs-progs xfsprogs    # for the disks of tests/lib/changing_disks.py
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   command -v chromium >/dev/null || ./dev setup chromium fonts-dejavu-core || warn "cannot install Chromium"
   fetch_registry || warn "cannot fetch docker-registry"

@@ -145,8 +145,9 @@ std::optional<ChangeTracker::Changes> ChangeTracker::examine(int file, uint64_t 
   if (!monitored.ok())
     full_read_reason_ = monitored.error().message;
   else if (entry.size >= kMinTrackedFileBytes)
-    full_read_reason_ = entry.epoch == 0 ? "the daemon has restarted, or the mirror has changed"
-                                         : "the disk had more writes than could be followed";
+    full_read_reason_ = entry.epoch == 0
+                            ? "the daemon has restarted, or the disk or the mirror has changed"
+                            : "the disk had more writes than could be followed";
   return changes;
 }
 
@@ -195,6 +196,10 @@ void ChangeTracker::end_round() {
 }
 
 bool ChangeTracker::has_lost_track() { return monitor_ && monitor_->drain() != round_epoch_; }
+
+void ChangeTracker::forget_writes() {
+  if (monitor_) monitor_->forget_writes();
+}
 
 std::string ChangeTracker::end_pass(bool has_succeeded) {
   if (monitor_) monitor_->end_pass(has_succeeded);

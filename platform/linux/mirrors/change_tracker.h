@@ -38,6 +38,8 @@ class ChangeTracker {
   void end_round();
   // Returns true if writes were missed since the last round began.
   bool has_lost_track();
+  // From now on, each file is read whole at its next change.
+  void forget_writes();
   // After a failure, the entries must be those from before the pass. Returns why the pass has read
   // a large file whole; empty: it has not.
   std::string end_pass(bool has_succeeded);

@@ -7,6 +7,7 @@
 
 #include "core/base/utf8.h"
 #include "platform/linux/mirrors/change_tracker.h"
+#include "platform/linux/mirrors/file_events.h"
 #include "platform/linux/mirrors/tree_differ.h"
 
 namespace es::mirrors {
@@ -93,6 +94,18 @@ bool has_missed_change(const Node& node, TreeIndex& index, const std::string& pa
          });
 }
 
+// Returns true if the file has a newer change time, of which no event has told.
+bool has_missed_event(const layers::RootedDir& root, const TreeIndex& index,
+                      const Entries::Row& file, const Node& node) {
+  const auto& [path, entry] = file;
+  if (!index.events || index.needs_walk || !entry.is_trusted ||
+      entry_of(node.info).changed_at == entry.changed_at)
+    return false;
+  const Suspects suspects = index.events->peek(root);
+  return suspects.is_complete && !suspects.paths.contains(path) &&
+         !suspects.inodes.contains(entry.inode);
+}
+
 // Only the receiver has the earlier data, and can tell whether a file at rest has turned blank.
 Status send_evidence(const Node& node, const TreeIndex& index, const std::string& path,
                      const Entry& entry, const Blocks& blocks, const RecordSink& send) {
@@ -127,6 +140,10 @@ Result<bool> compare_blocks(const layers::RootedDir& root, TreeIndex& index,
   if (blocks.empty()) return false;
   const Result<Node> node = Node::open(root, path);
   if (!node.ok() || !has_missed_change(*node, index, path, entry, blocks)) return false;
+  if (has_missed_event(root, index, file, *node)) {
+    index.wanted_walk = WantedWalk::kAlways;  // which finds the file, and has it copied
+    return false;
+  }
   ES_CHECK(cancellation.sleep(kSettlingDelay));  // a write may still be on its way
   if (!has_missed_change(*node, index, path, entry, blocks)) return false;
   ES_CHECK(send_evidence(*node, index, path, entry, blocks, mirror.send));

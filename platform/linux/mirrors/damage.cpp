@@ -79,9 +79,10 @@ std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, con
     const std::optional<Entry> known = index.files.find(path);
     return seen && known && index.is_at_rest(*known, *seen);
   };
-  // The scan has read the times of a directory before its names, so they are read again.
+  // The scan has read the times of a directory before its names, so they are read again. The time of an
+  // unlisted directory may include a removal whose event was missed.
   const auto rests = [&](const std::string& path) {
-    if (!rests_as(path, scan.at(path, index))) return false;
+    if (index.files.unlisted.contains(path) || !rests_as(path, scan.at(path, index))) return false;
     const Result<Node> node = Node::open(root, path);
     return node.ok() && rests_as(path, entry_of(node->info));
   };

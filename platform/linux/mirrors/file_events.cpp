@@ -10,6 +10,7 @@
 #include "platform/linux/mirrors/open_files.h"
 #include "platform/linux/mirrors/tree_reader.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_table.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::mirrors {
@@ -70,6 +71,17 @@ Inode inode_at(int descriptor) {
   return fstat(descriptor, &info) == 0 ? Inode{info.st_dev, info.st_ino} : Inode();
 }
 
+// The events say nothing about a mount inside the tree: neither that it has come, nor what changes in it.
+bool has_inner_mount(const layers::RootedDir& root, const std::string& root_path) {
+  const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
+  return mounts.empty() || std::ranges::any_of(mounts, [&](const os::MountEntry& mount) {
+           if (!mount.mount_point.starts_with(root_path + "/")) return false;
+           std::string path = mount.mount_point.substr(root_path.size() + 1);
+           while (!path.empty() && !root.is_hidden(path)) path = layers::parent_path(path);
+           return path.empty();
+         });
+}
+
 }  // namespace
 
 // Turns handles into paths as they are now. If a directory has moved since its event, the move has an
@@ -91,10 +103,11 @@ class FileEvents::Batch {
     if (directory && event.name == ".") return add_path(*directory, false);
     if (directory) {
       if ((event.mask & kEntryEvents) != 0) add_path(*directory, false);
-      return add_path((directory->empty() ? "" : *directory + "/") + event.name,
-                      (event.mask & FAN_ONDIR) != 0 && (event.mask & kEntryEvents) != 0);
+      const std::string path = (directory->empty() ? "" : *directory + "/") + event.name;
+      add_path(path, (event.mask & FAN_ONDIR) != 0 && (event.mask & kEntryEvents) != 0);
+      if ((event.mask & kFileEvents) == 0 || !event.file || handle_of(path) == event.file) return;
     }
-    // The file has got or lost a name, or was written through a name that is outside the tree.
+    // The file has got or lost a name, or was written through a name that is gone or outside the tree.
     if (event.file && files_.insert(*event.file).second) add_file(*event.file, false);
   }
 
@@ -115,6 +128,14 @@ class FileEvents::Batch {
   }
 
  private:
+  std::optional<KernelHandle> handle_of(const std::string& path) const {
+    KernelHandle handle;
+    int mount = 0;
+    if (name_to_handle_at(root_.get(), path.c_str(), handle.get(), &mount, 0) != 0)
+      return std::nullopt;
+    return handle;
+  }
+
   // Returns an empty handle if the file no longer exists.
   os::FileHandle open_handle(KernelHandle handle) {
     os::FileHandle file(open_by_handle_at(root_.get(), handle.get(), O_PATH | O_CLOEXEC));
@@ -202,8 +223,11 @@ FileEvents::~FileEvents() {
   thread_.wait_until_idle();
 }
 
+// To remove an event that the mark does not have changes nothing, and fails if there is no mark.
 bool FileEvents::watches(const layers::RootedDir& root) const {
-  return inode_at(root.descriptor()) == root_ &&
+  return fanotify_mark(queue_.get(), FAN_MARK_REMOVE | FAN_MARK_FILESYSTEM, FAN_ACCESS,
+                       root.descriptor(), nullptr) == 0 &&
+         inode_at(root.descriptor()) == root_ &&
          os::link_target(AT_FDCWD, "/proc/self/fd/" + std::to_string(root.descriptor())) ==
              root_path_;
 }
@@ -230,16 +254,29 @@ void FileEvents::drain() {
 }
 
 // A file that is closed after the search has an event, so the queue comes second.
-Suspects FileEvents::take() {
-  const Status searched = visit_open_files(root_.device, [this](const std::string& link) {
+void FileEvents::collect(const layers::RootedDir& root) {
+  const bool has_mount = has_inner_mount(root, root_path_);
+  const Status searched = visit_open_files(root_.device, [this](uint64_t, const std::string& link) {
     const std::lock_guard lock(mutex_);
     Batch(*this).add_open_file(link);
   });
   const std::lock_guard lock(mutex_);
   drain();
-  if (!searched.ok()) Batch(*this).lose_track();
+  if (std::exchange(had_inner_mount_, has_mount) || has_mount || !searched.ok())
+    Batch(*this).lose_track();
+}
+
+Suspects FileEvents::take(const layers::RootedDir& root) {
+  collect(root);
+  const std::lock_guard lock(mutex_);
   suspect_bytes_ = 0;
   return std::exchange(suspects_, {});
+}
+
+Suspects FileEvents::peek(const layers::RootedDir& root) {
+  collect(root);
+  const std::lock_guard lock(mutex_);
+  return suspects_;
 }
 
 bool FileEvents::has_lost_track() {

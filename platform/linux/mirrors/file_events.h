@@ -33,10 +33,13 @@ class FileEvents {
   FileEvents& operator=(const FileEvents&) = delete;
   ~FileEvents();
 
-  // Returns true if this is the directory whose events it has.
+  // Returns true if this is the directory whose events it has, and the kernel still has its mark on the
+  // file system that the directory is on now. An unmount drops the mark without an event.
   bool watches(const layers::RootedDir& root) const;
   // Returns what has changed since the last call, and what is open for writing now. Blocks.
-  Suspects take();
+  Suspects take(const layers::RootedDir& root);
+  // Like take(), but the next call returns these suspects again.
+  Suspects peek(const layers::RootedDir& root);
   // Returns true if the next take() will be incomplete.
   bool has_lost_track();
 
@@ -46,6 +49,8 @@ class FileEvents {
   FileEvents() = default;
   void run();
   void drain();
+  // Adds the open files and the queue to the suspects.
+  void collect(const layers::RootedDir& root);
 
   os::FileHandle queue_;
   // A descriptor would keep the disk from being unmounted, so the root is opened for each use.
@@ -54,6 +59,7 @@ class FileEvents {
   std::mutex mutex_;
   Suspects suspects_;
   size_t suspect_bytes_ = 0;
+  bool had_inner_mount_ = false;  // at the last collect()
   os::SocketPair stop_;
   loop::Jobs thread_{[](const std::function<void()>&) {}, 1};
 };

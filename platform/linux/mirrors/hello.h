@@ -11,6 +11,9 @@ namespace es::mirrors {
 // The state of a mirror contains the origin, and must stay below os::kSmallFileBytes.
 constexpr size_t kMaxOriginBytes = 60 << 10;
 
+// The Record::type of a receiver's greeting if its Record::kRename also takes a directory.
+constexpr uint32_t kRenamesDirectories = 1;
+
 struct OfferedVolume {
   VolumeMirrorId mirror;
   Origin origin;

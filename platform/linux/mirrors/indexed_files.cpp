@@ -79,6 +79,7 @@ void IndexedFiles::remove(const std::string& path) {
       set_layout(entry, {});
     }
     entries_.erase(range);
+    unlisted.erase(range);
   }
 }
 

@@ -32,7 +32,12 @@ class IndexedFiles {
  public:
   // `key`: see TreeIndex.
   IndexedFiles(const std::shared_ptr<Spill>& spill, std::string key)
-      : key_(std::move(key)), entries_(spill), content_(spill), links_(spill), untrusted_(spill) {}
+      : unlisted(spill),
+        key_(std::move(key)),
+        entries_(spill),
+        content_(spill),
+        links_(spill),
+        untrusted_(spill) {}
 
   const Entries& entries() const { return entries_; }
   std::optional<Entry> find(std::string_view path) const { return entries_.find(path); }
@@ -62,6 +67,8 @@ class IndexedFiles {
   // Returns a hash of all names, attributes and data. The first call looks at each entry.
   HashSum sum();
 
+  // The directories that have changed since the last walk, so that only events say which names they have.
+  PagedTexts unlisted;
   // Tests lower this.
   uint64_t max_block_hash_bytes = kMaxBlockHashBytes;
 

@@ -6,10 +6,13 @@
 #include "platform/linux/mirrors/mirror_changes.h"
 #include "platform/linux/mirrors/pass_receiver.h"
 #include "platform/linux/mirrors/tree_digest.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/mount_identity.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/socket_pair.h"
+#include "platform/linux/volumes/host_paths.h"
 
 namespace es::mirrors {
 
@@ -21,6 +24,11 @@ constexpr Duration kClockPollInterval = seconds(5);
 // Beside those for passes, so that a promotion waits for none of them.
 constexpr size_t kMaxChangeThreads = 8;
 constexpr size_t kMaxIncomingPasses = 24;
+constexpr Duration kJobsEndPollInterval = milliseconds(100);
+
+bool is_on_own_disk(const std::string& directory) {
+  return os::device_of(directory) != os::device_of(directory + "/..");
+}
 
 }  // namespace
 
@@ -76,7 +84,8 @@ Result<LocalMirrors::Slots> LocalMirrors::read_slots() const {
 
 void LocalMirrors::load() {
   if (is_loaded_) return report();
-  if (jobs_.count() > 0) return;
+  if (jobs_.count() > 0) return load_timer_.after(kJobsEndPollInterval);
+  mount_ = os::mount_identity(ports_.volumes.directory_of(""));
   const auto work = [this](const loop::Job&) { return read_slots(); };
   jobs_.start<Slots>(work, [this](Result<Slots> found) {
     if (!found.ok()) {
@@ -84,10 +93,51 @@ void LocalMirrors::load() {
       return load_timer_.after(kLoadRetryInterval);
     }
     is_loaded_ = true;
-    slots_ = *std::move(found);
+    for (const auto& [id, old] : std::exchange(slots_, *std::move(found))) {
+      // After passes without changes, only the memory has the time.
+      const auto now = slots_.find(id);
+      if (now != slots_.end() && old.state && now->second.state &&
+          now->second.state->generation == old.state->generation)
+        now->second.state->copied_at = old.state->copied_at;
+    }
     report();
     start_changes();
   });
+}
+
+// A disk that was pulled has lost the changes that were applied without a sync, and another disk has
+// other mirrors.
+void LocalMirrors::poll_disk() {
+  if (!is_loaded_) return;
+  const std::string directory = ports_.volumes.directory_of("");
+  const uint64_t mount = os::mount_identity(directory);
+  if (mount != 0 && mount_ != 0 && mount != mount_) {
+    ports_.log.info("reading the mirrors again", {{"reason", "their disk has changed"}});
+    is_loaded_ = false;
+    for (const auto& [id, slot] : slots_) {
+      if (slot.claim) slot.claim->cancellation.cancel();
+      if (const std::shared_ptr<Hold> hold = slot.hold.lock()) hold->is_broken = true;
+    }
+    return load_timer_.after({});
+  }
+  if (mount != 0) mount_ = mount;
+  had_own_disk_ = had_own_disk_ || (!slots_.empty() && is_on_own_disk(directory));
+}
+
+// Without its disk, a mirror would be made again on the card, and the older one would later hide it.
+Status LocalMirrors::check_disk() const {
+  const std::string directory = ports_.volumes.directory_of("");
+  if (!slots_.empty() || is_on_own_disk(directory)) return {};
+  if (const Status listed = volumes::check_has_disk(directory); !listed.ok())
+    return conflict(listed.error().message);
+  if (!had_own_disk_) return {};
+  return conflict("the disk of " + directory +
+                  " is missing; mount it, or restart edgeswarm to go on without it");
+}
+
+bool LocalMirrors::is_busy(VolumeMirrorId mirror) const {
+  const auto slot = slots_.find(mirror);
+  return slot != slots_.end() && slot->second.claim;
 }
 
 std::vector<MirrorSummary> LocalMirrors::list() const {
@@ -271,6 +321,9 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
   };
   if (static_cast<size_t>(std::ranges::count_if(slots_, begins_pass)) >= kMaxIncomingPasses)
     return over_limit("it receives too many copies at once");
+  poll_disk();
+  if (!is_loaded_) return unavailable("it is reading its mirrors");
+  ES_CHECK(check_disk());
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto claim = std::make_shared<Claim>();
   claim->sender = from;
@@ -285,6 +338,7 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
                       {{"mirror", mirror}, {"node", claim->sender}, {"error", status.error()}});
     }
     release(*claim);
+    poll_disk();
     os::release_free_memory();
   });
   return std::move(pair.far);
@@ -293,8 +347,9 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
 std::shared_ptr<LocalMirrors::Hold> LocalMirrors::hold(VolumeMirrorId mirror,
                                                        const std::string& volume,
                                                        std::optional<Instant> since) {
+  poll_disk();
   const auto found = slots_.find(mirror);
-  if (found == slots_.end()) return nullptr;
+  if (!is_loaded_ || found == slots_.end()) return nullptr;
   Slot& slot = found->second;
   if (slot.claim || !slot.state || !slot.state->is_complete() ||
       slot.state->origin.volume.name != volume)

@@ -27,7 +27,7 @@ class LocalMirrors final : public ports::Mirrors {
   void change(const ports::MirrorChange& change) override;
 
   // Begins to receive a pass whose first mirror is this, and returns the socket for it. Errors:
-  // kUnauthorized; kConflict if the mirror is busy; kUnavailable if it has a Hold; kLimit; kIo.
+  // kUnauthorized; kConflict if the mirror is busy, or its disk is missing; kUnavailable if it has a Hold, or the mirrors are being read; kLimit; kIo.
   Result<os::FileHandle> accept(NodeId from, VolumeMirrorId mirror);
 
   // No pass changes a mirror or its group while this exists. Any thread may use and destroy it.
@@ -42,6 +42,11 @@ class LocalMirrors final : public ports::Mirrors {
   std::shared_ptr<Hold> hold(VolumeMirrorId mirror, const std::string& volume,
                              std::optional<Instant> since);
   std::vector<MirrorSummary> list() const;
+  // Returns true while a pass or another job has the mirror.
+  bool is_busy(VolumeMirrorId mirror) const;
+  // Call this every 10 s. If the disk of the mirrors was mounted again or has left, it reads them as after
+  // a boot.
+  void poll_disk();
 
  private:
   // The mirrors that a job has taken. Only the loop's thread uses `mirrors`.
@@ -66,6 +71,7 @@ class LocalMirrors final : public ports::Mirrors {
   MirrorDirectory directory_of(VolumeMirrorId mirror) const;
   Result<Slots> read_slots() const;
   void load();
+  Status check_disk() const;
   // Returns the mirrors, followed by those with which they may share a log.
   MirrorIds with_groups(MirrorIds mirrors) const;
   // Adds the mirrors and their groups to the claim of a pass. Errors: as for accept().
@@ -91,6 +97,8 @@ class LocalMirrors final : public ports::Mirrors {
   const MirrorPorts ports_;
   Listener* listener_ = nullptr;
   bool is_loaded_ = false;
+  uint64_t mount_ = 0;         // the os::mount_identity() of the mirrors; 0: not known yet
+  bool had_own_disk_ = false;  // they have been on another disk than the data directory
   Slots slots_;
   std::map<VolumeMirrorId, NodeId> sources_;
   std::vector<ports::MirrorChange> waiting_;  // no two are equal

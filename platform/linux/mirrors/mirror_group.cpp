@@ -70,7 +70,7 @@ Status replay_journal(const std::string& journal, GroupWriter& writer,
                       const os::Cancellation& cancellation) {
   for (size_t number = 1; number <= kMaxJournalFiles; ++number) {
     const std::string path = journal + "/" + std::to_string(number);
-    const Result<os::FileHandle> file = os::open_file(path, O_RDONLY);
+    Result<os::FileHandle> file = os::open_file(path, O_RDONLY);
     if (!file.ok() && file.error().code == Errc::kNotFound) continue;
     if (!file.ok()) return file.error();
     for (RecordStream records(file->get(), cancellation);;) {
@@ -78,6 +78,7 @@ Status replay_journal(const std::string& journal, GroupWriter& writer,
       if (change.kind == 0) break;
       ES_CHECK(writer.apply(change));
     }
+    *file = {};  // FUSE would only rename an open file, and the journal could not be removed
     ES_CHECK(sync_disk_of(journal));
     ES_CHECK(os::remove_file(path));
   }

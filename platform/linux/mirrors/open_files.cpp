@@ -22,8 +22,7 @@ constexpr size_t kMaxMapsBytes = 64 << 20;
 
 class OpenFileSearch {
  public:
-  OpenFileSearch(uint64_t device, const std::function<void(const std::string&)>& visit)
-      : device_(device), visit_(visit) {}
+  OpenFileSearch(uint64_t device, const OpenFileVisitor& visit) : device_(device), visit_(visit) {}
 
   Status search(const std::string& process) {
     os::DirectoryReader descriptors(process + "/fd");
@@ -78,17 +77,17 @@ class OpenFileSearch {
     if (statx(AT_FDCWD, link.c_str(), AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &info) == 0 &&
         S_ISREG(info.stx_mode) && makedev(info.stx_dev_major, info.stx_dev_minor) == device_ &&
         seen_.insert(info.stx_ino).second)
-      visit_(link);
+      visit_(info.stx_ino, link);
   }
 
   const uint64_t device_;
-  const std::function<void(const std::string&)>& visit_;
+  const OpenFileVisitor& visit_;
   std::set<uint64_t> seen_;
 };
 
 }  // namespace
 
-Status visit_open_files(uint64_t device, const std::function<void(const std::string&)>& visit) {
+Status visit_open_files(uint64_t device, const OpenFileVisitor& visit) {
   OpenFileSearch search(device, visit);
   os::DirectoryReader processes("/proc");
   while (const dirent* one = processes ? processes.next() : nullptr) {
@@ -96,6 +95,14 @@ Status visit_open_files(uint64_t device, const std::function<void(const std::str
       ES_CHECK(search.search(std::string("/proc/") + one->d_name));
   }
   return errno == 0 ? Status() : os::os_error("cannot read /proc");
+}
+
+bool OpenInodes::contains(uint64_t device, uint64_t inode) {
+  const auto [found, is_new] = by_device_.try_emplace(device, std::set<uint64_t>());
+  std::optional<std::set<uint64_t>>& inodes = found->second;
+  const auto add = [&](uint64_t one, const std::string&) { inodes->insert(one); };
+  if (is_new && !visit_open_files(device, add).ok()) inodes.reset();
+  return !inodes || inodes->contains(inode);
 }
 
 }  // namespace es::mirrors

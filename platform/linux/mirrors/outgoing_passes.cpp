@@ -1,5 +1,6 @@
 #include "platform/linux/mirrors/outgoing_passes.h"
 
+#include "platform/linux/mirrors/covered_volumes.h"
 #include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/mirror_changes.h"
@@ -137,6 +138,8 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
   for (const auto& one : group) {
     const ports::MirrorPass& member = one->request;
     ES_CHECK(origin_of(member));
+    ES_CHECK(check_not_covered(job, ports_.freezer.weak(), member.volume,
+                               ports_.volumes.data_path(member.volume)));
     names.push_back(member.volume);
     sources.push_back({ports_.volumes.data_path(member.volume),
                        [this, &member] { return origin_of(member); },
@@ -184,6 +187,10 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
 void OutgoingPasses::end(Pass& pass, const Status& status) {
   const ports::MirrorPass request = pass.request;
   pass.ended_at = os::steady_now();
+  for (const std::string& reason : std::exchange(pass.index.remarks, {})) {
+    ports_.log.warn("cannot follow the changes of a volume as usual",
+                    {{"volume", request.volume}, {"reason", reason}});
+  }
   if (status.ok()) {
     ports_.log.debug("pass sent", {{"volume", request.volume},
                                    {"node", request.to},

@@ -20,6 +20,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_identity.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/volumes/host_paths.h"
@@ -105,7 +106,8 @@ class PassReceiver {
     state.copied_at = {};
     return stream_.send({.kind = Record::kHello,
                          .target = volumes::merge_record_version(mirror.directory.path()),
-                         .offset = incarnation,
+                         .type = kRenamesDirectories,
+                         .offset = incarnation + os::mount_identity(mirror.root.descriptor()),
                          .data = wire::encode(state)});
   }
 
@@ -238,7 +240,7 @@ class PassReceiver {
                            (logged_bytes_ += framed.size()) <= kMaxLoggedPassBytes;
     if (is_logged) logged_.push_back(change);
     ES_CHECK(unpack_change(change));
-    const SpaceBudget::Need need = SpaceBudget::need_of(change);
+    const SpaceBudget::Need need = space_.need_of(change);
     result_.written_bytes += framed.size() + change.data.size();
     mirror.digest.clear();
     if (!is_complete) {

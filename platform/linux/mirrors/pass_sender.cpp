@@ -14,6 +14,7 @@
 #include "platform/linux/mirrors/tree_digest.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_identity.h"
 #include "platform/linux/volumes/volume_store.h"
 
 namespace es::mirrors {
@@ -111,8 +112,17 @@ class VolumeSender {
 
   Result<OfferedVolume> offer() {
     ES_TRY(origin_, source_.origin());
-    index_.spill->set_directory(source_.data_path + "/..");
     ES_TRY(root_, layers::RootedDir::open(source_.data_path));
+    // A disk that has been away is like one after a power cut: it may have kept a write and lost its time.
+    const uint64_t mount = os::mount_identity(root_->descriptor());
+    if (index_.mount && (mount == 0 || index_.mount != mount)) {
+      index_.start_anew();
+      index_.remarks.emplace_back("its disk was mounted again");
+    }
+    index_.mount = mount;
+    index_.spill->set_directory(source_.data_path + "/..");
+    // A move gives the original up, and an export or a backup may be the last copy.
+    if (source_.is_move || source_.sends_index) index_.wanted_walk = WantedWalk::kIfReadable;
     if (wire::encode(origin_).size() > kMaxOriginBytes)
       return over_limit("its labels are too large");
     return OfferedVolume{source_.mirror, origin_, index_.key};
@@ -139,7 +149,7 @@ class VolumeSender {
     } else {
       if (is_complete() && has_gone_back)
         index_.mirror_fault = "the mirror's disk had lost writes that it had confirmed";
-      ES_CHECK(receive_index(settled_before));
+      ES_CHECK(receive_index(mirror_.stamp.has_checked_watch ? settled_before : WallTime()));
     }
     index_.receiver = greeting_.offset;
     if (has_stamp() && volumes::read_stamp(source_.directory) < mirror_.stamp.number)
@@ -150,7 +160,11 @@ class VolumeSender {
       return stream_.send_change(addressed(std::move(change)), differ_->is_last());
     };
     differ_.emplace(*root_, index_, sink, cancellation_, source_.settling_delay);
+    differ_->renames_directories = greeting_.type == kRenamesDirectories;
     differ_->check_scan = [this, is_first = true](const Scan& scan) mutable {
+      // Once the events have missed a change, a move relies on them no more.
+      if (source_.is_move && !index_.missed_path.empty())
+        index_.wanted_walk = WantedWalk::kIfReadable;
       return std::exchange(is_first, false) && is_complete() ? check_first_scan(scan) : Status();
     };
     differ_->fetch_blocks = [this](const std::string& path) { return fetch_blocks(path); };
@@ -163,6 +177,8 @@ class VolumeSender {
     ES_TRY(const Origin now, source_.origin());
     if (now.data_born_at != origin_.data_born_at)
       return conflict("the directory of the volume was replaced during the copy");
+    if (os::mount_identity(source_.data_path) != index_.mount)
+      return unavailable("the disk of the volume was mounted again during the copy");
     if (index_.generation.empty() || mirror_.digest.empty())
       ES_CHECK(send({.kind = Record::kDigest, .data = tree_digest(index_)}));
     ES_CHECK(index_.spill->status());
@@ -187,8 +203,13 @@ class VolumeSender {
     if (is_index_wrong_ || !index_.spill->status().ok()) index_.generation.clear();
     sent_.full_read_reason = index_.tracker->end_pass(has_committed_);
     sent_.sent_bytes = stream_.sent_bytes();
-    if (has_committed_ && std::exchange(index_.comparison.has_ended, false)) {
+    Comparison& comparison = index_.comparison;
+    if (has_committed_ && !index_.missed_path.empty())
+      comparison.missed_path = std::exchange(index_.missed_path, {});
+    if (has_committed_ && std::exchange(comparison.has_ended, false)) {
       sent_.difference = std::exchange(index_.mirror_fault, {});
+      if (sent_.difference->empty() && !comparison.missed_path.empty())
+        sent_.difference = missed_event_text(comparison.missed_path);
       sent_.is_of_owner = !index_.unreadable.empty();
       if (sent_.is_of_owner)
         sent_.difference =
@@ -261,7 +282,7 @@ class VolumeSender {
           state.number != source_.comparison || index_.receiver != greeting_.offset;
       state = {now + kComparisonInterval, source_.comparison,
                is_requested ? ComparisonCursor() : state.cursor.value_or(ComparisonCursor())};
-      index_.needs_walk = true;  // a file that the card has lost has no event
+      index_.wanted_walk = WantedWalk::kAlways;  // a file that the card has lost has no event
     }
     if (!state.cursor) return {};
     const ComparedMirror mirror{
@@ -431,7 +452,8 @@ Status send_group(SenderStream& stream, std::deque<VolumeSender>& senders, Write
   ES_TRY(const Instant copied_at, run_rounds(differs, sync, is_complete, writers));
   ES_CHECK(stream.send_held());
   for (VolumeSender& member : senders) ES_CHECK(member.finish(copied_at));
-  const Stamp stamp = first.has_stamp() ? advance_stamp(senders) : Stamp();
+  Stamp stamp = first.has_stamp() ? advance_stamp(senders) : Stamp();
+  stamp.has_checked_watch = first.has_stamp();
   const auto age_ns = static_cast<uint64_t>((os::steady_now() - copied_at).ns);
   ES_TRY(const std::string generation,
          stream.ask({.kind = Record::kCommit, .length = age_ns, .stamp = stamp}));

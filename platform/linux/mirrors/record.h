@@ -43,9 +43,13 @@ constexpr uint32_t kHardLink = 1;
 struct Stamp {
   uint64_t number = 0;  // see VolumeSummary::stamp; only the first volume of a group has it
   WallTime settled_before = {};  // a file with an earlier ctime was as in the mirror, and durable
+  // Each round that has followed events could show that its watch was alive. Otherwise, the mirror may
+  // lack changes from before `settled_before`.
+  bool has_checked_watch = false;
 
   static constexpr auto kFields = field_list(field(1, "Number", &Stamp::number),
-                                             field(2, "SettledBefore", &Stamp::settled_before));
+                                             field(2, "SettledBefore", &Stamp::settled_before),
+                                             field(3, "CheckedWatch", &Stamp::has_checked_watch));
   bool operator==(const Stamp&) const = default;
 };
 
@@ -53,7 +57,7 @@ struct Record {
   // The numbers are part of the format.
   enum Kind : uint32_t {
     // Changes of a tree.
-    kRename = 1,         // the file `target` becomes `path`, unless that exists
+    kRename = 1,         // `target` becomes `path`, unless that exists
     kRemove = 2,         // with all that is in it
     kCreate = 3,         // replaces `path`; `target`: of a link, or a device's number in decimal
     kResize = 4,         // to `length`
@@ -85,7 +89,7 @@ struct Record {
     kArchive = 31,         // in earlier files: that volume follows as a tar archive
     kArchiveData = 32,     // `data` is the next part of the archive; an empty one is the last
     kSnapshotIndex =
-        33,  // the index of the volume `path` follows, with the key `data`, of the boot `offset`
+        33,  // the index of the volume `path` follows, with the key `data`, of the mount `offset`
   };
 
   uint32_t kind = 0;

@@ -8,6 +8,7 @@
 #include "platform/linux/mirrors/record_reader.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/block_device.h"
+#include "platform/linux/os/mount_identity.h"
 
 namespace es::mirrors {
 
@@ -15,16 +16,16 @@ namespace {
 
 // The inodes of the base show which files were renamed since, such as the recycled log of a database, and
 // its ctimes show which need no reading. Both mean nothing in another copy of the volume. The ctimes also
-// prove nothing after a boot, because a power cut can keep a write and lose its time.
-Status adopt_identities(const layers::RootedDir& root, bool is_same_boot, IndexedFiles& files) {
+// prove nothing on a new mount, because a power cut or a pulled disk can keep a write and lose its time.
+Status adopt_identities(const layers::RootedDir& root, bool is_same_mount, IndexedFiles& files) {
   ES_TRY(const Node node, Node::open(root, ""));
   const Inode own = entry_of(node.info).inode;
   const Inode saved = files.find("").value_or(Entry()).inode;
-  if (saved == own && is_same_boot) return {};
+  if (saved == own && is_same_mount) return {};
   const bool is_same_copy = saved.number == own.number;
   for (auto [path, entry] : files.entries().rows()) {
     entry.inode = {own.device, is_same_copy ? entry.inode.number : 0};
-    entry.is_trusted = entry.is_trusted && is_same_copy && is_same_boot;
+    entry.is_trusted = entry.is_trusted && is_same_copy && is_same_mount;
     if (!entry.is_trusted) entry.changed_at = {};
     files.put(path, entry);
   }
@@ -66,9 +67,11 @@ Status SnapshotSender::add_volume(const std::string& name, layers::RootedDir roo
                                   std::string merge_record) {
   Source& source = sources_.emplace_back(Source{name, std::move(root)});
   source.index.spill->set_directory(host_.directory);
+  const uint64_t mount = os::mount_identity(source.root.descriptor());
+  if (host_.boot != 0 && mount != 0) source.mount = host_.boot + mount;
   if (const auto base = bases_.extract(name)) {
     source.index = std::move(base.mapped().index);
-    ES_CHECK(adopt_identities(source.root, host_.boot != 0 && base.mapped().boot == host_.boot,
+    ES_CHECK(adopt_identities(source.root, source.mount != 0 && base.mapped().mount == source.mount,
                               source.index.files));
     source.base = source.index.files;
   }
@@ -149,7 +152,7 @@ Status SnapshotSender::send_in_use(Writers& writers, const std::string& spool_pa
 Status SnapshotSender::send_index(const Source& source) {
   ES_CHECK(send({.kind = Record::kSnapshotIndex,
                  .path = source.name,
-                 .offset = host_.boot,
+                 .offset = source.mount,
                  .data = source.index.key}));
   return send_entries(source.index, [&](const Record& record) { return send(record); }, true);
 }

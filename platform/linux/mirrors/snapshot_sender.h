@@ -14,7 +14,7 @@ namespace es::mirrors {
 // What the base of a differential backup has of a volume.
 struct BaseIndex {
   TreeIndex index;
-  uint64_t boot = 0;  // of the node that has made it; 0: unknown
+  uint64_t mount = 0;  // the boot and the mount in which it was made; 0: unknown
 };
 using BaseIndexes = std::map<std::string, BaseIndex>;  // by the name of the volume
 
@@ -63,6 +63,7 @@ class SnapshotSender {
   struct Source {
     std::string name;
     layers::RootedDir root;
+    uint64_t mount = 0;  // as in BaseIndex
     TreeIndex index = {};
     std::optional<IndexedFiles> base = {};
     std::string merge_record = {};  // until the first round

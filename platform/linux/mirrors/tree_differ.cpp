@@ -1,6 +1,8 @@
 #include "platform/linux/mirrors/tree_differ.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include "core/wire/codec.h"
 #include "platform/linux/mirrors/change_tracker.h"
@@ -17,8 +19,12 @@ namespace {
 constexpr int kBusyDiskDelays = 30;
 
 // A store to a mapped page sets the ctime only if the page is clean: writing it back protects it again.
+// A file system in memory never cleans a page.
 bool arm_change_time(int file) {
-  if (!has_reliable_change_times(file)) return false;
+  if (struct statfs disk{}; fstatfs(file, &disk) != 0 ||
+                            static_cast<uint32_t>(disk.f_type) == TMPFS_MAGIC ||
+                            static_cast<uint32_t>(disk.f_type) == RAMFS_MAGIC)
+    return false;
   // A write(2) sets the ctime before it copies. This waits for it, by taking the inode's lock.
   lseek(file, 0, SEEK_DATA);
   return sync_file_range(
@@ -45,6 +51,8 @@ class TreeDiffer::Round {
   Result<RoundResult> run() {
     if (!files_.entries().contains("")) files_.put("", {{.type = S_IFDIR}});
     if (differ_.check_scan) ES_CHECK(differ_.check_scan(scan_));
+    if (scan_.is_walk) files_.unlisted = PagedTexts(index_.spill);
+    if (differ_.renames_directories) ES_CHECK(rename_directories());
     ES_CHECK(rename_moved());
     ES_CHECK(remove_stale());
     for (const auto& [path, found] : scan_.found.rows()) {
@@ -92,6 +100,75 @@ class TreeDiffer::Round {
     return files_.find(path);
   }
 
+  // One record moves a directory with all that is in it. A directory whose entry has come from the
+  // mirror has no inode, so its time of modification is the hint, which a rename does not change.
+  Status rename_directories() {
+    PagedTexts left(index_.spill);  // the old paths, by their hints
+    const auto note_if_left = [&](const std::string& path, Inode now) {
+      const std::optional<Entry> old = files_.find(path);
+      if (!old || old->type != S_IFDIR || old->inode == now || path.empty()) return;
+      if (old->inode.number != 0) left.put(old->inode.key(), path);
+    };
+    for (const auto& [path, found] : scan_.found.rows()) note_if_left(path, found.inode);
+    for (const auto& [path, nothing] : scan_.gone.rows()) {
+      note_if_left(path, {});
+      const Entry old = files_.find(path).value_or(Entry());
+      if (old.type == S_IFDIR && old.inode.number == 0 && !left.contains(bytes_of(old.modified_at)))
+        left.put(bytes_of(old.modified_at), path);
+    }
+    for (auto row = scan_.found.rows(); row && left.size() > 0; ++row) {
+      const auto& [path, found] = *row;
+      if (found.type != S_IFDIR) continue;
+      const std::optional<std::string> from = left.find(found.inode.key()).or_else([&] {
+        return left.find(bytes_of(row->second.modified_at));
+      });
+      if (from && has_room_for(path) && !path.starts_with(*from + "/") && has_left_whole(*from))
+        ES_CHECK(rename_directory(*from, path, found.inode, left));
+    }
+    return {};
+  }
+
+  // Returns true if no file of the directory is still at its place, or has just been put there.
+  bool has_left_whole(const std::string& directory) const {
+    for (const KeyRange& range : {KeyRange::only(directory), KeyRange::below(directory)}) {
+      for (const auto& [path, entry] : files_.entries().rows(range)) {
+        if (!scan_.gone.contains(path) &&
+            scan_.found.find(path).value_or(entry).inode == entry.inode)
+          return false;
+      }
+    }
+    return files_.find(directory).value_or(Entry()).type == S_IFDIR;
+  }
+
+  Status rename_directory(const std::string& from, const std::string& to, Inode inode,
+                          PagedTexts& left) {
+    ES_CHECK(round_.emit({.kind = Record::kRename, .path = to, .target = from}));
+    has_renamed_ = true;
+    for (const KeyRange& range : {KeyRange::only(from), KeyRange::below(from)}) {
+      for (const auto& row : files_.entries().rows(range)) {
+        ES_CHECK(round_.check_time());
+        const std::string path = to + row.first.substr(from.size());
+        ES_TRY(std::optional<Entry> entry, find_with_blocks(row.first));
+        // Without an inode, it may be another file, so its times must not show it as at rest.
+        if (entry->inode.number == 0) entry->modified_at = {};
+        if (path == to) entry->inode = inode;
+        if (entry->type == S_IFDIR && entry->inode.number != 0) left.put(entry->inode.key(), path);
+        files_.take_out(row.first);
+        files_.put(path, *entry);
+        if (!scan_.found.contains(path)) scan_.gone.put(path);
+      }
+    }
+    touched_.reset();
+    touch_parents(from, to);
+    return {};
+  }
+
+  void touch_parents(const std::string& from, const std::string& to) {
+    touch_parent(from);
+    for (std::string below = to; !below.empty(); below = layers::parent_path(below))
+      touch_parent(below);
+  }
+
   // An equal inode is only a hint: the content is compared afterwards, like any other.
   Status rename_moved() {
     if (files_.entries().size() == 1) return {};
@@ -117,12 +194,10 @@ class TreeDiffer::Round {
   Status rename(const std::string& from, const std::string& to) {
     ES_TRY(std::optional<Entry> entry, find_with_blocks(from));
     ES_CHECK(round_.emit({.kind = Record::kRename, .path = to, .target = from}));
-    entry->is_trusted = false;
+    has_renamed_ = true;
     files_.take_out(from);
     files_.put(to, *entry);
-    touch_parent(from);
-    for (std::string below = to; !below.empty(); below = layers::parent_path(below))
-      touch_parent(below);
+    touch_parents(from, to);
     return {};
   }
 
@@ -136,17 +211,23 @@ class TreeDiffer::Round {
       const std::optional<Entry> old = files_.find(path);
       if (old &&
           (is_gone || old->type != found->second.type || old->target != found->second.target ||
-           (old->type == kHardLink && !files_.entries().contains(old->target))))
+           (old->type == kHardLink && has_lost_first_name(*old, found->second))))
         ES_CHECK(remove(path, *old));
       is_gone ? ++gone : ++found;
     }
     return {};
   }
 
+  // A rename may have put another file in the place of the first name.
+  bool has_lost_first_name(const Entry& link, const Entry& found) const {
+    return !files_.entries().contains(link.target) || (has_renamed_ && link.inode != found.inode);
+  }
+
   Status remove(const std::string& path, const Entry& old) {
-    ES_CHECK(round_.emit({.kind = Record::kRemove,
-                          .path = path,
-                          .is_unexplained = old.inode.number == 0 && old.type != kHardLink}));
+    const bool is_unexplained =
+        old.type != kHardLink && (old.inode.number == 0 || !index_.missed_path.empty());
+    ES_CHECK(
+        round_.emit({.kind = Record::kRemove, .path = path, .is_unexplained = is_unexplained}));
     touched_.reset();
     touch_parent(path);
     files_.remove(path);
@@ -181,6 +262,12 @@ class TreeDiffer::Round {
   Status update(const std::string& path, const Entry& found) {
     ES_CHECK(round_.check_time());
     ES_TRY(std::optional<Entry> entry, find_with_blocks(path));
+    index_.still_paths.erase(KeyRange::only(path));
+    if (found.type == S_IFDIR && !scan_.is_walk) files_.unlisted.put(path);
+    // A file that has moved with its directory is as it was.
+    if (has_renamed_ && entry && entry->is_as_read(found) && entry->is_linked == found.is_linked &&
+        !index_.tracker->was_written(*entry, files_.layout_of(*entry)))
+      return {};
     const Result<Node> node = finder_.open(path);
     if (!node.ok() && node.error().code != Errc::kInvalid) return about_file(path, node.error());
     if (!node.ok() || node->type() != found.type) {
@@ -223,8 +310,9 @@ class TreeDiffer::Round {
     // With the scan's value, the index has all names of each file that it calls linked.
     entry.is_linked = found.is_linked;
     entry.is_trusted = false;  // until all of it is read
-    bool is_trusted = now.inode == found.inode && now.changed_at == found.changed_at &&
-                      is_older_than(now.changed_at, differ_.settling_delay_);
+    bool is_still = now.changed_at == found.changed_at &&
+                    is_older_than(now.changed_at, differ_.settling_delay_);
+    bool is_trusted = is_still && now.inode == found.inode;
     os::FileHandle file;
     if (found.type == S_IFREG && differ_.assumes && differ_.assumes(now)) {
       entry.size = now.size;
@@ -233,14 +321,18 @@ class TreeDiffer::Round {
       Result<os::FileHandle> opened = node.reopen(O_RDONLY);
       if (!opened.ok()) return about_file(path, opened.error());
       file = *std::move(opened);
-      is_trusted = is_trusted && !round_.is_last && arm_change_time(file.get()) &&
-                   !may_have_writes_in_flight(path, node);
+      const bool is_reliable = has_reliable_change_times(file.get());
+      is_still = is_still && !round_.is_last && arm_change_time(file.get());
+      is_trusted = is_trusted && is_still && is_reliable && !may_have_writes_in_flight(path, node);
+      is_still = is_still && !is_reliable &&
+                 !scan_.open_inodes.contains(now.inode.device, now.inode.number);
       const Status read =
           update_content(round_, {path, file.get(), now.size, is_at_rest, is_trusted}, entry);
       // The mirror has what cannot be read, so the other files can go on.
       if (!read.ok() && !(is_at_rest && read.error().code == Errc::kIo && differ_.check_scan))
         return read;
       if (!read.ok()) index_.unreadable = path;
+      if (read.ok() && is_still) index_.still_paths.put(path);
     }
     Result<Attributes> attributes = node.attributes(file);
     if (!attributes.ok()) return about_file(path, attributes.error());
@@ -258,11 +350,12 @@ class TreeDiffer::Round {
   const TreeDiffer& differ_;
   TreeIndex& index_;
   IndexedFiles& files_;
-  const Scan scan_;
+  Scan scan_;
   DiffRound round_;
   FileFinder finder_{differ_.root_};
   Entries directories_{index_.spill};   // that have changed, as the scan has seen them
   std::optional<std::string> touched_;  // the directory that touch_parent() has had last
+  bool has_renamed_ = false;
 };
 
 TreeDiffer::TreeDiffer(const layers::RootedDir& root, TreeIndex& index, RecordSink sink,
@@ -271,7 +364,9 @@ TreeDiffer::TreeDiffer(const layers::RootedDir& root, TreeIndex& index, RecordSi
       index_(index),
       sink_(std::move(sink)),
       cancellation_(cancellation),
-      settling_delay_(settling_delay) {}
+      settling_delay_(settling_delay) {
+  index.still_paths = PagedTexts(index.spill);
+}
 
 // The scan has used the events up, so the next one must walk unless this round ends well.
 Result<const Scan*> TreeDiffer::prepare(ScanOptions options) {

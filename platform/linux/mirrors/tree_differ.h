@@ -32,6 +32,8 @@ class TreeDiffer {
   // Without a sink: returns true for a regular file that is not to be read, and gets that mark.
   std::function<bool(const Entry&)> assumes;
 
+  bool renames_directories = false;  // the sink takes a Record::kRename of a directory
+
   bool is_last() const { return is_last_; }
   // Returns true if the next round must walk the tree or read large files whole, although the last one
   // may not have.

@@ -25,7 +25,11 @@ struct Comparison {
   uint64_t number = 0;                          // the last one that a client has asked for
   std::optional<ComparisonCursor> cursor = {};  // while one is under way
   bool has_ended = false;                       // and no pass has reported that yet
+  std::string missed_path = {};                 // as in TreeIndex, since it has begun
 };
+
+// Whether the next round walks the tree although it has all events, to find what these have missed.
+enum class WantedWalk : uint8_t { kNo, kIfReadable, kAlways };
 
 class ChangeTracker;
 class FileEvents;
@@ -37,9 +41,19 @@ struct TreeIndex {
   std::shared_ptr<Spill> spill = std::make_shared<Spill>();
   IndexedFiles files{spill, key};
   std::string generation = {};  // of the mirror that has these files; empty: none has
+  // The os::mount_identity() of the tree. The times, the events and the tracker hold only for that mount.
+  std::optional<uint64_t> mount = {};
   std::shared_ptr<ChangeTracker> tracker = make_change_tracker();
   std::shared_ptr<FileEvents> events = {};  // only for a large volume, where the kernel has them
   bool needs_walk = true;  // the events do not have all that differs from these files
+  WantedWalk wanted_walk = WantedWalk::kNo;
+  // The first file that has changed without an event, until a pass has copied it.
+  std::string missed_path = {};
+  // Why the events or the walk were of no use in this pass, for the log.
+  std::vector<std::string> remarks = {};
+  // On a file system whose times cannot be trusted: the files that this pass or snapshot has read while
+  // nothing wrote to them. Its later rounds skip such a file until it changes or is open for writing.
+  PagedTexts still_paths{spill};
   // The last round could not copy these. No further event need come for a hard link whose target has left.
   PagedTexts missed_paths{spill};
   // The files that were open for writing in the last round, or before a restart.
@@ -48,7 +62,7 @@ struct TreeIndex {
   WallTime settled_before = {};  // see Stamp; for the entries that have come from the mirror
   bool has_new_ctimes = false;   // the volume was copied file by file since then
   uint64_t stamp = 0;            // that the mirror has confirmed
-  uint64_t receiver = 0;         // changes with each start of the mirror's daemon
+  uint64_t receiver = 0;  // changes with each start of the mirror's daemon, and mount of its disk
   // What was found since the last comparison ended: a file that cannot be read, and a fault of the mirror.
   std::string unreadable = {};
   std::string mirror_fault = {};
@@ -64,6 +78,12 @@ struct TreeIndex {
     files.max_block_hash_bytes = max_block_hash_bytes;
     generation.clear();
     needs_walk = true;
+  }
+  // Forgets all that a boot forgets, except for the stamp that the mirror has confirmed.
+  void start_anew() {
+    TreeIndex fresh{.stamp = stamp, .large_bytes = large_bytes};
+    fresh.files.max_block_hash_bytes = files.max_block_hash_bytes;
+    *this = std::move(fresh);
   }
   bool is_large(uint64_t file_count, uint64_t data_bytes) const {
     return data_bytes + file_count * kFileWeightBytes > large_bytes;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/utf8.h"
 #include "platform/linux/mirrors/change_tracker.h"
 #include "platform/linux/mirrors/file_events.h"
 #include "platform/linux/mirrors/tree_walk.h"
@@ -45,15 +46,7 @@ class TreeScan {
   Result<std::optional<Scan>> examine(const Suspects& suspects) {
     scan_.is_walk = false;
     PagedTexts paths = index_.missed_paths;
-    for (const auto& [path, is_tree] : suspects.paths) {
-      paths.put(path);
-      if (is_tree) ES_CHECK(add_tree(path, paths));
-    }
-    // They have not changed without an event, but a walk could rely on them once they are read again.
-    if (!options_.is_last) {
-      for (const auto& [path, nothing] : index_.files.untrusted().rows()) paths.put(path);
-    }
-    ES_TRY(const bool has_all_names, add_other_names(suspects.inodes, paths));
+    ES_TRY(const bool has_all_names, add_suspects(suspects, paths));
     if (!has_all_names) return std::optional<Scan>();
     for (const auto& [path, nothing] : paths.rows()) {
       struct stat info{};
@@ -65,7 +58,50 @@ class TreeScan {
     return std::optional(std::move(scan_));
   }
 
+  // Returns the first file whose change the walk has found, and that none of the events from before and
+  // during the walk explains; empty: there is none, or the events are incomplete.
+  Result<std::string> find_missed(const Scan& walked, const Suspects& before,
+                                  const Suspects& during) {
+    PagedTexts paths = index_.missed_paths;
+    for (const Suspects* suspects : {&before, &during}) {
+      ES_TRY(const bool has_all_names, add_suspects(*suspects, paths));
+      if (!has_all_names || !suspects->is_complete) return std::string();
+    }
+    // A file that has changed again since the walk may have an event that is still to come.
+    struct stat info{};
+    for (const auto& [path, nothing] : walked.gone.rows()) {
+      ES_TRY(const bool is_explained, paths.contains(path) ? true : finder_.stat(path, info));
+      if (!is_explained) return path;
+    }
+    for (const auto& [path, found] : walked.found.rows()) {
+      // The kernel reports no use of a pipe or a device.
+      const std::optional<Entry> known = index_.files.find(path);
+      if (paths.contains(path) ||
+          (known && (!known->is_trusted || known->changed_at == found.changed_at ||
+                     (found.type != S_IFREG && found.type != S_IFDIR))))
+        continue;
+      ES_TRY(const bool exists, finder_.stat(path, info));
+      if (exists && entry_of(info).changed_at == found.changed_at) return path.empty() ? "." : path;
+    }
+    return std::string();
+  }
+
  private:
+  // Returns false if too many files with several names have changed.
+  Result<bool> add_suspects(const Suspects& suspects, PagedTexts& paths) {
+    for (const auto& [path, is_tree] : suspects.paths) {
+      paths.put(path);
+      if (is_tree) ES_CHECK(add_tree(path, paths));
+    }
+    // The event of a file that was closed a moment ago may not be there yet.
+    for (const std::string& path : index_.open_paths) paths.put(path);
+    // They have not changed without an event, but a walk could rely on them once they are read again.
+    if (!options_.is_last) {
+      for (const auto& [path, nothing] : index_.files.untrusted().rows()) paths.put(path);
+    }
+    return add_other_names(suspects.inodes, paths);
+  }
+
   Status check_time() const {
     if (options_.deadline != kNever && os::steady_now() > options_.deadline)
       return Error{Errc::kTimeout, "the round took too long"};
@@ -162,6 +198,11 @@ class TreeScan {
   bool is_unchanged(const std::string& path, const Entry& known, const Entry& now) {
     if (now.type == kHardLink) return known.inode == now.inode && !scan_.found.contains(now.target);
     if (known.is_assumed && known.inode.number == 0) return assume(path, known, now);
+    // FAT and FUSE give a file another inode when it has left the cache, so that does not count.
+    if (index_.still_paths.contains(path))
+      return known.size == now.size && known.modified_at == now.modified_at &&
+             known.changed_at == now.changed_at && known.is_linked == now.is_linked &&
+             !scan_.open_inodes.contains(now.inode.device, now.inode.number);
     return known.is_as_read(now) &&
            (known.epoch == 0 || !index_.tracker->was_written(known, index_.files.layout_of(known)));
   }
@@ -189,7 +230,33 @@ class TreeScan {
   PagedTexts first_names_{index_.spill};
 };
 
+// Walks the tree, although the events are complete. Returns nothing if another walk is needed.
+Result<std::optional<Scan>> check_events(const layers::RootedDir& root, TreeIndex& index,
+                                         const Suspects& suspects, WantedWalk wanted,
+                                         const std::function<TreeScan()>& new_scan) {
+  Result<std::optional<Scan>> walked = new_scan().walk(false);
+  // The mirror has what cannot be read, and a move may be the only way off such a card.
+  if (!walked.ok() && walked.error().code == Errc::kIo && wanted == WantedWalk::kIfReadable) {
+    index.remarks.push_back("it cannot be walked: " + walked.error().message);
+    return new_scan().examine(suspects);
+  }
+  if (!walked.ok()) return walked;
+  ES_TRY(const std::string missed,
+         new_scan().find_missed(**walked, suspects, index.events->peek(root)));
+  if (missed.empty()) return walked;
+  index.missed_path = missed;
+  index.remarks.push_back(missed_event_text(missed));
+  // The tracker forgets a write after each pass, also if no round has examined its file.
+  index.tracker->forget_writes();
+  index.events = FileEvents::open(root).value_or(nullptr);
+  return std::optional<Scan>();
+}
+
 }  // namespace
+
+std::string missed_event_text(const std::string& path) {
+  return "\"" + shortened(path) + "\" had changed without an event";
+}
 
 std::optional<Entry> Scan::at(const std::string& path, const TreeIndex& index) const {
   std::optional<Entry> entry = found.find(path);
@@ -199,7 +266,11 @@ std::optional<Entry> Scan::at(const std::string& path, const TreeIndex& index) c
 Result<Scan> scan_tree(const layers::RootedDir& root, TreeIndex& index, ScanOptions options,
                        const os::Cancellation& cancellation) {
   const auto new_scan = [&] { return TreeScan(root, index, options, cancellation); };
-  if (index.events && !index.events->watches(root)) index.events.reset();
+  const WantedWalk wanted = std::exchange(index.wanted_walk, WantedWalk::kNo);
+  if (index.events && !index.events->watches(root)) {
+    index.remarks.emplace_back("its watch has ended");
+    index.events.reset();
+  }
   if (!index.events) {
     ES_TRY(std::optional<Scan> small, new_scan().walk(!options.is_last));
     if (small) return *std::move(small);
@@ -207,13 +278,16 @@ Result<Scan> scan_tree(const layers::RootedDir& root, TreeIndex& index, ScanOpti
     index.needs_walk = true;
   }
   const WallTime begun = os::wall_now();
-  Suspects suspects = index.events ? index.events->take() : Suspects{.is_complete = false};
+  Suspects suspects = index.events ? index.events->take(root) : Suspects{.is_complete = false};
   const bool was_complete = !std::exchange(index.needs_walk, false) && suspects.is_complete;
   // The first walk after a restart also needs the files that were open before it.
   const std::set<std::string> open_paths = suspects.open_paths;
   index.open_paths.merge(suspects.open_paths);
   Result<std::optional<Scan>> scan = std::optional<Scan>();
-  if (was_complete) scan = new_scan().examine(suspects);
+  if (was_complete) {
+    scan = wanted == WantedWalk::kNo ? new_scan().examine(suspects)
+                                     : check_events(root, index, suspects, wanted, new_scan);
+  }
   if (scan.ok() && !*scan) scan = new_scan().walk(false);
   index.open_paths = open_paths;
   index.missed_paths = PagedTexts(index.spill);

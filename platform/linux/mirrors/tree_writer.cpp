@@ -17,6 +17,8 @@ namespace es::mirrors {
 namespace {
 
 constexpr uint64_t kDiskBlockBytes = 4096;
+// Beside the name. The blocks of a directory are at least half full.
+constexpr uint64_t kDirectoryEntryBytes = 12;
 
 // A failure of the disk may pass; all others would repeat.
 Status check_call(bool is_done, const char* what) {
@@ -47,10 +49,12 @@ Status TreeWriter::apply(const Record& change) {
   return status.ok() ? status : about_file(change.path, status.error());
 }
 
-Status TreeWriter::rename(const Record& change) const {
+Status TreeWriter::rename(const Record& change) {
   if (Node::open(root_, change.path).ok()) return {};  // before a crash
   ES_TRY(const Node file, Node::open(root_, change.target));
-  if (file.type() != S_IFREG) return invalid("it is not a regular file");
+  if (file.type() != S_IFREG && file.type() != S_IFDIR)
+    return invalid("it is neither a regular file nor a directory");
+  finder_.forget();
   ES_TRY(const auto from, root_.locate(change.target));
   ES_TRY(const auto to, root_.create_parents(change.path));
   return check_call(
@@ -145,10 +149,19 @@ Status TreeWriter::set_attributes(const Record& change) {
 
 SpaceBudget::Need SpaceBudget::need_of(const Record& change) {
   Need need;
-  if (change.kind == Record::kCreate) need.files = 1;
-  if (change.kind == Record::kRename)
-    need.files = static_cast<uint64_t>(std::ranges::count(change.path, '/')) + 1;
+  const bool is_link = change.kind == Record::kCreate && change.type == kHardLink;
+  if (change.kind == Record::kCreate && !is_link) need.files = 1;
+  const size_t name_begin = change.path.rfind('/') + 1;
+  // A rename may create only the directories that the previous one has not.
+  if (change.kind == Record::kRename) {
+    const std::string parent = change.path.substr(0, name_begin);
+    const auto first_new = std::ranges::mismatch(parent, renamed_into_).in1;
+    need.files = static_cast<uint64_t>(std::count(first_new, parent.end(), '/'));
+    renamed_into_ = parent;
+  }
   need.bytes = need.files * kDiskBlockBytes;
+  if (change.kind == Record::kRename || is_link)
+    need.bytes += 2 * (change.path.size() - name_begin + kDirectoryEntryBytes);
   if (change.kind == Record::kWrite) need.bytes += change.length + 2 * kDiskBlockBytes;
   for (const auto& [name, value] : change.attributes.xattrs)
     need.bytes += kDiskBlockBytes + value.size();

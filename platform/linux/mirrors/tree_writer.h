@@ -21,7 +21,7 @@ class TreeWriter {
   const Status& refused_attribute() const { return refused_attribute_; }
 
  private:
-  Status rename(const Record& change) const;
+  Status rename(const Record& change);
   Status create(const Record& change);
   Status change_content(const Record& change);
   Status set_attributes(const Record& change);
@@ -45,13 +45,15 @@ class SpaceBudget {
     uint64_t bytes = 0;
     uint64_t files = 0;
   };
-  static Need need_of(const Record& change);
+  // Pre: it gets the changes in their order.
+  Need need_of(const Record& change);
   // Call it before writing so much. Errors: kLimit, kIo.
   Status take(Need need);
 
  private:
   const int directory_;
-  Need granted_;  // by the last look at the disk
+  Need granted_;              // by the last look at the disk
+  std::string renamed_into_;  // the directory of the last rename, with a slash
 };
 
 }  // namespace es::mirrors

@@ -43,7 +43,7 @@ class TreeBuilder {
 
   Status apply(const Record& change) {
     if (!change.is_change()) return {};
-    ES_CHECK(space_.take(SpaceBudget::need_of(change)));
+    ES_CHECK(space_.take(space_.need_of(change)));
     ES_CHECK(writer_.apply(change));
     return writer_.refused_attribute();
   }

@@ -198,6 +198,11 @@ void WriteMonitor::add(uint64_t sector, uint32_t count) {
   }
 }
 
+void WriteMonitor::forget_writes() {
+  const std::lock_guard lock(mutex_);
+  lose_track();
+}
+
 void WriteMonitor::lose_track() {
   ++epoch_;
   for (BlockSet* set : {&current_, &sealed_, &earlier_, &uncommitted_}) set->clear();

@@ -25,6 +25,8 @@ class WriteMonitor {
   // Takes in all writes that have completed. Returns the epoch, which is never 0, and changes whenever
   // writes may have been missed.
   uint64_t drain();
+  // Begins a new epoch.
+  void forget_writes();
   // Returns the written parts of a range of the partition, in bytes; they may overlap.
   std::vector<Extent> written(Extent range) const;
 

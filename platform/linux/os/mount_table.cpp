@@ -25,7 +25,7 @@ std::vector<MountEntry> parse_mountinfo(std::string_view text) {
     const auto [source, options] = cut_at(rest, ' ');
     mounts.push_back({makedev(leading_number<unsigned>(first), leading_number<unsigned>(second)),
                       plain_mount_point(fields[4]), std::string(type), std::string(source),
-                      std::string(options)});
+                      std::string(options), plain_mount_point(fields[3])});
   }
   return mounts;
 }

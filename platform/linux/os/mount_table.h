@@ -14,6 +14,7 @@ struct MountEntry {
   std::string type;
   std::string source;  // may be empty
   std::string super_options;
+  std::string root = {};  // the directory of the file system that is mounted there
 };
 
 // Returns the text of the table; empty after an error. `process` is a PID or "self".

@@ -133,7 +133,8 @@ Freezer::Ports ContainerRuntime::freezer_ports() {
     return container->second->started() ? kRunning : kStarting;
   };
   const auto on_freeze = [this](TaskId task) { prober_.on_freeze(task); };
-  return {loop_, cgroups_, shim_.path(), volumes_, state_of, on_freeze};
+  const auto process_of = [this](TaskId task) { return containers_.at(task)->pid(); };
+  return {loop_, cgroups_, shim_.path(), volumes_, state_of, on_freeze, process_of};
 }
 
 Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {

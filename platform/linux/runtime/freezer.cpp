@@ -41,6 +41,15 @@ Status Freezer::thaw(uint64_t ticket) {
   return has_lasted ? Status() : freeze_expired();
 }
 
+std::vector<int> Freezer::processes_with(const std::string& volume) const {
+  std::vector<int> processes;
+  for (const auto& [task, volumes] : ports_.volumes.uses()) {
+    if (std::ranges::contains(volumes, volume) && ports_.state_of(task) == ContainerState::kRunning)
+      processes.push_back(ports_.process_of(task));
+  }
+  return processes;
+}
+
 void Freezer::volume_opened(const std::string& volume) {
   for (Freeze& freeze : freezes_) {
     if (freeze.has_begun && std::ranges::count(freeze.volumes, volume) > 0)

@@ -27,6 +27,7 @@ class Freezer final : public volumes::Freezer {
     const volumes::LocalVolumes& volumes;
     std::function<ContainerState(TaskId)> state_of;
     std::function<void(TaskId)> on_freeze;
+    std::function<int(TaskId)> process_of = {};  // of a running container
   };
 
   explicit Freezer(Ports ports)
@@ -34,6 +35,7 @@ class Freezer final : public volumes::Freezer {
 
   uint64_t freeze(std::vector<std::string> volumes, Duration timeout, Done<Instant> done) override;
   Status thaw(uint64_t ticket) override;
+  std::vector<int> processes_with(const std::string& volume) const override;
 
   // Call it before a container gets the volume.
   void volume_opened(const std::string& volume);

@@ -25,6 +25,9 @@ class Freezer {
   // another container has got the volume meanwhile.
   virtual Status thaw(uint64_t ticket) = 0;
 
+  // Returns the first process of each running container that mounts the volume.
+  virtual std::vector<int> processes_with(const std::string& volume) const = 0;
+
   // For a job that may outlive this object.
   std::weak_ptr<Freezer> weak() const { return self_; }
 

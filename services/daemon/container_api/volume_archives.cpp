@@ -8,6 +8,7 @@
 #include "core/model/host_path.h"
 #include "core/model/label_registry.h"
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/mirrors/covered_volumes.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
 #include "platform/linux/mirrors/volume_archive.h"
@@ -145,6 +146,8 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
                     std::optional<Duration> freeze_timeout) {
   ES_TRY(const Volume volume, find_volume(job, call, transfer.volume));
   ES_TRY(const std::string directory, directory_to_read(volume, transfer.data_path));
+  if (volume.options.empty())
+    ES_CHECK(mirrors::check_not_covered(job, transfer.freezer, volume.name, directory));
   ES_TRY(const layers::RootedDir root, layers::RootedDir::open(directory));
   const loop::Post& post = context_of(call).post;
   const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());

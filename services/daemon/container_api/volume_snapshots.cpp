@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "core/state/volume_bindings.h"
+#include "platform/linux/mirrors/covered_volumes.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
 #include "platform/linux/os/process.h"
@@ -126,6 +127,7 @@ Status snapshot_owner(const loop::Job& job, const CallPtr& call, const SnapshotP
       ES_TRY(mirrors::HostData data, open_directory(job, call, name, plan.host.directory));
       ES_CHECK(sender.add_volume(name, std::move(data.root)));
     } else {
+      ES_CHECK(mirrors::check_not_covered(job, plan.freezer, name, data_path));
       ES_CHECK(sender.add_volume(name, data_path));
     }
     const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());

@@ -89,20 +89,25 @@ std::optional<Instant> requested_pass_time(const api::Call& call) {
 
 Result<MirrorHolds> hold_mirrors(const loop::Job& job, const CallPtr& call, const MirrorIds& ids,
                                  std::optional<Instant> since) {
-  constexpr Duration kPassTimeout = minutes(2);
+  // The time of a pass does not count, because that walks the volume, which may take many minutes.
+  constexpr Duration kPassStartTimeout = minutes(2);
+  constexpr Duration kHoldPollInterval = milliseconds(100);
+  bool is_busy = false;
   const auto try_to_hold = [&](const Done<MirrorHolds>& done) {
     mirrors::LocalMirrors* const local = context_of(call).mirrors();
     MirrorHolds holds;
     for (const auto& [volume, id] : ids) {
+      is_busy = local != nullptr && local->is_busy(id);
       if (local == nullptr || !(holds[volume] = local->hold(id, volume, since)))
         return done(MirrorHolds());
     }
     done(std::move(holds));
   };
-  for (const Instant end = os::steady_now() + kPassTimeout; os::steady_now() < end;) {
+  for (Instant end = os::steady_now() + kPassStartTimeout; os::steady_now() < end;) {
     ES_TRY(MirrorHolds holds, job.call<MirrorHolds>(try_to_hold));
     if (!holds.empty()) return holds;
-    ES_CHECK(job.cancellation().sleep(milliseconds(100)));
+    ES_CHECK(job.cancellation().sleep(kHoldPollInterval));
+    if (is_busy) end = end + kHoldPollInterval;
   }
   return Error{Errc::kTimeout, "no pass has reached its mirror"};
 }

@@ -219,6 +219,7 @@ void MemberSupervisor::poll_host() {
     member->driver().handle(node::TunnelUsed{});
   member->pressure().poll_disks();
   node_.containers.runtime()->volumes().poll_disk();
+  member->local_mirrors().poll_disk();
   node_.host.read_board();
   const BoardDescription board = member->pressure().with_disk_state(
       node_.host.description().board, member->node().agent().volumes());

@@ -18,7 +18,9 @@ std::vector<Record> changes_of(MirroredTree& tree) {
     records.push_back(std::move(record));
     return Status();
   };
-  REQUIRE(TreeDiffer(root, tree.index, collect, tree.cancellation).run(true).ok());
+  TreeDiffer differ(root, tree.index, collect, tree.cancellation);
+  differ.renames_directories = true;
+  REQUIRE(differ.run(true).ok());
   return records;
 }
 
@@ -91,6 +93,27 @@ TEST_CASE("a pass that is cut off anywhere leaves the previous copy") {
   }
   REQUIRE(is_received(tree, bytes));
   CHECK(tree.copy() == tree.original());
+}
+
+TEST_CASE("slow: a journal that renames directories is completed after a crash at any rename") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    for (size_t applied = 0, count = 0; applied <= count; ++applied) {
+      CAPTURE(seed);
+      CAPTURE(applied);
+      Prng random(seed);
+      MirroredTree tree;
+      for (const char* name : {"a/a/a", "a/b", "b/a", "c"})
+        tree.directory.make(std::string("source/") + name);
+      mutate(tree.source, random, 15);
+      REQUIRE(tree.pass() == "ok");
+      shuffle_directories(tree.source, random);
+      const std::vector<Record> records = changes_of(tree);
+      count = static_cast<size_t>(std::ranges::count(records, Record::kRename, &Record::kind));
+      crash_in_replay(tree, records, applied);
+      REQUIRE(tree.group.recover(tree.cancellation).ok());
+      REQUIRE(tree.copy() == tree.original());
+    }
+  }
 }
 
 TEST_CASE("slow: a journal is completed after a crash at any of its changes") {

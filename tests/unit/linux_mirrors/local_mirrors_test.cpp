@@ -58,6 +58,7 @@ struct MirrorNode final : ports::Mirrors::Listener, volumes::Freezer {
     done(kNever);
     return 1;
   }
+  std::vector<int> processes_with(const std::string&) const override { return {}; }
   Status thaw(uint64_t) override {
     seen += " thawed";
     return {};

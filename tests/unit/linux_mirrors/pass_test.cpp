@@ -145,6 +145,51 @@ TEST_CASE("a file that was renamed is not sent again, nor one in a directory tha
   CHECK(tree.copy() == tree.original());
 }
 
+TEST_CASE("a renamed directory needs no room on the mirror, also after a restart") {
+  if (skipped_unless(layers::is_root(), "needs root")) return;
+  MirroredTree tree;
+  REQUIRE(mount("tmpfs", tree.disk.c_str(), "tmpfs", 0, "size=4m,nr_inodes=700") == 0);
+  for (int i = 0; i < 300; ++i) {
+    const std::string album = tree.directory.make("source/library/anna/" + std::to_string(i));
+    write_at(album + "/photo", 0, std::string(8'000, 'x'));
+  }
+  REQUIRE(tree.pass() == "ok");
+  SUBCASE("while the daemon runs") {}
+  SUBCASE("while it does not") { tree.index = {}; }
+  std::filesystem::rename(tree.source + "/library/anna", tree.source + "/library/family");
+  CHECK(tree.pass() == "ok");
+  CHECK(tree.sent_bytes < 1'000);
+  CHECK(tree.copy() == tree.original());
+
+  // Files that move one by one need only their entries in the directory.
+  const std::string all = tree.directory.make("source/library/all/photos");
+  for (int i = 0; i < 300; ++i) {
+    const std::string number = std::to_string(i);
+    std::filesystem::rename(tree.source + "/library/family/" + number + "/photo",
+                            all + "/" + number);
+  }
+  CHECK(tree.pass() == "ok");
+  CHECK(tree.copy() == tree.original());
+  umount2(tree.disk.c_str(), MNT_DETACH);
+}
+
+TEST_CASE("slow: directories that are renamed into each other, swapped and made again") {
+  for (uint64_t seed = 1; seed <= 150; ++seed) {
+    CAPTURE(seed);
+    Prng random(seed);
+    MirroredTree tree;
+    for (const char* name : {"a/a/a", "a/b", "b/a", "b/c/b", "c"})
+      tree.directory.make(std::string("source/") + name);
+    mutate(tree.source, random, 40);
+    for (int pass = 0; pass < 4; ++pass) {
+      REQUIRE(tree.pass() == "ok");
+      REQUIRE(tree.copy() == tree.original());
+      if (random.below(4) == 0) tree.index = {};
+      shuffle_directories(tree.source, random);
+    }
+  }
+}
+
 TEST_CASE("stores to a mapped file are found, also to a page that was dirty before") {
   MirroredTree tree;
   write_at(tree.source + "/mapped", 0, std::string(8192, 'a'));

@@ -188,7 +188,8 @@ TEST_CASE("a pass reads what was written, also after a failed one, and no reserv
 
   tree.index = {};
   REQUIRE(tree.pass() == "ok");
-  CHECK(tree.sent.full_read_reason == "the daemon has restarted, or the mirror has changed");
+  CHECK(tree.sent.full_read_reason ==
+        "the daemon has restarted, or the disk or the mirror has changed");
 }
 
 TEST_CASE(

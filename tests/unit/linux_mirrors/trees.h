@@ -121,6 +121,23 @@ inline void mutate(const std::string& root, Prng& random, int count) {
   }
 }
 
+// Renames some directories, also to the names that others have just left. Many of these calls fail.
+inline void shuffle_directories(const std::string& root, Prng& random) {
+  for (std::string vacated = "/d"; random.below(5) > 0;) {
+    std::vector<std::string> all = paths_below(root);
+    std::erase_if(all, [&](const std::string& one) {
+      return !std::filesystem::is_directory(std::filesystem::symlink_status(root + one));
+    });
+    const std::string from = all[random.below(all.size())];
+    const std::string to = random.below(2) == 0 ? vacated
+                                                : all[random.below(all.size())] + "/" +
+                                                      static_cast<char>('a' + random.below(4));
+    if (!from.empty() && rename((root + from).c_str(), (root + to).c_str()) == 0) vacated = from;
+    if (random.below(4) == 0) mkdir((root + vacated).c_str(), 0700);
+    mutate(root, random, 2);
+  }
+}
+
 struct SocketPair {
   SocketPair() {
     int ends[2];
@@ -173,7 +190,7 @@ struct MirroredTree {
   }
   PassSource pass_source() {
     return {source, [this] { return origin; }, index,   settling_delay, comparison_time, comparison,
-            id,     stamp_directory,           at_boot, false,          is_move};
+            id,     stamp_directory,           at_boot, sends_index,    is_move};
   }
   Result<SentPass> send(int socket) {
     ES_TRY(const auto all, send_pass(socket, {pass_source()}, writers, cancellation));
@@ -199,6 +216,7 @@ struct MirroredTree {
   uint64_t comparison = 0;
   bool is_recovered = false;
   bool is_move = false;
+  bool sends_index = false;
   std::string stamp_directory;
   std::shared_ptr<const BootDirectories> at_boot;
   SentPass sent;  // of the last pass that has succeeded
