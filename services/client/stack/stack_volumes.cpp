@@ -6,7 +6,6 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "core/model/volume_mirror.h"
 #include "services/client/console/document.h"
 #include "services/client/console/terminal.h"
 #include "services/client/progress/wait.h"
@@ -49,17 +48,53 @@ Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::strin
   return left;
 }
 
-// A mirror goes only if the cluster says so while it still knows the volume.
-Status advance_removal(EngineClient& engine, const schema::VolumeOverview& copy, bool is_here) {
+// Returns what keeps the copies and their mirrors from being deleted now. Sets `is_final` if a board is
+// down or removed, because no wait helps then.
+Result<std::vector<std::string>> missing_boards(EngineClient& engine, const StackVolumes& copies,
+                                                bool& is_final) {
+  ES_TRY(const Json nodes, engine.get("/nodes"));
+  std::vector<std::string> obstacles;
+  for (const schema::VolumeOverview& copy : copies) {
+    std::set<NodeId> ids(copy.mirror_nodes.begin(), copy.mirror_nodes.end());
+    ids.insert(copy.node_id);
+    for (const NodeId id : ids) {
+      const auto node = std::ranges::find_if(
+          nodes, [&](const Json& one) { return text_at(one, "/ID") == id.to_string(); });
+      const bool is_removed = node == nodes.end();
+      if (is_removed ? id != copy.node_id : text_at(*node, "/Status/State") == "ready") continue;
+      is_final = is_final || is_removed || text_at(*node, "/Status/State") == "down";
+      obstacles.push_back(
+          place_of(copy) +
+          (is_removed ? " (its board was removed; give it up with `edgeswarm volume abandon " +
+                            copy.name + " --node " + id.to_string() + "`)"
+                      : " (" + text_at(*node, "/Description/Hostname") + " is not ready)"));
+    }
+  }
+  return obstacles;
+}
+
+Error volumes_left(const char* which, const std::vector<std::string>& obstacles) {
+  return unavailable(which + joined_with(obstacles, ", ") +
+                     "; then, or when their boards are back, run this command again");
+}
+
+// Nothing is deleted unless all can be, because the next deploy would find only a part of the data.
+Status await_boards(EngineClient& engine, const std::set<std::string>& names) {
+  std::vector<std::string> obstacles;
+  bool is_final = false;
+  for (Polling poll(kRemovalTimeout); !is_final && poll.next();) {
+    ES_TRY(const StackVolumes copies, copies_left(engine, names));
+    ES_TRY(obstacles, missing_boards(engine, copies, is_final));
+    if (obstacles.empty()) return {};
+  }
+  return volumes_left("no volume was deleted, because these cannot be: ", obstacles);
+}
+
+Status remove_copy(EngineClient& engine, const schema::VolumeOverview& copy, bool is_here) {
   const std::string name = path_escape(copy.name);
-  if (const auto node = engine.get("/nodes/" + copy.node_id.to_string());
-      !node.ok() && node.error().code == Errc::kNotFound)
-    return not_found("its board was removed; give it up with `edgeswarm volume abandon " +
-                     copy.name + " --node " + copy.node_id.to_string() + "`");
-  if (copy.max_age_s || copy.is_failover_armed)
-    ES_CHECK(engine.post("/edgeswarm/v1/volumes/" + name + "/update",
-                         {{kMirrorLabel, "off"}, {kFailoverLabel, "off"}}));
-  if (copy.has_mirrors) return unavailable("its mirror is not deleted yet");
+  // The leader is about to have these deleted, and they would outlive the volume as old copies.
+  if (copy.mirror_nodes.size() > copy.mirrors.size())
+    return unavailable("a former mirror is not deleted yet");
   ES_CHECK(engine.remove(is_here ? "/volumes/" + name
                                  : "/edgeswarm/v1/volumes/" + name +
                                        query({{"node", copy.node_id.to_string()}})));
@@ -93,29 +128,36 @@ Status remove_stack_volumes(const Console& console, EngineClient& engine,
   ES_TRY(const Json info, engine.get("/info"));
   std::set<std::string> names;
   for (const schema::VolumeOverview& copy : volumes) names.insert(copy.name);
+  ES_CHECK(await_boards(engine, names));
   std::set<std::string> removed;
+  // A mirror stays as it is until its volume is gone. Its board then makes it one of these old copies.
+  std::set<std::string> awaited;
   std::vector<std::string> obstacles;
   for (Polling poll(kRemovalTimeout); poll.next();) {
     ES_TRY(const StackVolumes left, copies_left(engine, names));
-    if (left.empty()) return {};
-    obstacles.clear();
+    for (const schema::VolumeOverview& copy : left) awaited.erase(place_of(copy));
+    if (left.empty() && awaited.empty()) return {};
+    obstacles.assign(awaited.begin(), awaited.end());
     for (const schema::VolumeOverview& copy : left) {
       const Status step =
           removed.contains(place_of(copy))
               ? unavailable("its node has not reported the removal")
-              : advance_removal(engine, copy,
-                                copy.node_id.to_string() == text_at(info, "/Swarm/NodeID"));
+              : remove_copy(engine, copy,
+                            copy.node_id.to_string() == text_at(info, "/Swarm/NodeID"));
       if (!step.ok()) {
         obstacles.push_back(place_of(copy) + " (" + step.error().message + ")");
         continue;
       }
       removed.insert(place_of(copy));
+      for (const schema::MirrorOverview& mirror : copy.mirrors) {
+        if (mirror.is_complete)
+          awaited.insert(set_aside_name(copy.name, mirror.id) + " on " + mirror.node);
+      }
       console.out(one_line("Removing volume " + place_of(copy)) + "\n");
       poll.restart();
     }
   }
-  return unavailable("these volumes are left: " + joined_with(obstacles, ", ") +
-                     "; then, or when their boards are back, run this command again");
+  return volumes_left("these volumes are left: ", obstacles);
 }
 
 }  // namespace es::client

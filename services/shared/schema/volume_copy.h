@@ -82,7 +82,13 @@ struct VolumeOverview {
   std::optional<std::string> not_saved;  // why no backup has it
   // A file of the project that has not arrived, because a container has changed it.
   std::optional<std::string> conflict;
-  bool has_mirrors = false;  // also those that their nodes have yet to delete
+  bool has_mirrors = false;          // also those that their nodes have yet to delete
+  std::vector<NodeId> mirror_nodes;  // The nodes of all these.
+  // Of an old copy: for each volume that is mounted together with its own, and for that one, the old
+  // copy from the same event. It is empty if there is no other.
+  Labels group_copies;
+  // Of a bound copy: the volumes that are mounted together with it and can have a mirror, itself included.
+  std::vector<std::string> group;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
@@ -116,7 +122,10 @@ struct VolumeOverview {
       field(47, "Kinship", &VolumeOverview::kinship),
       field(48, "NotSaved", &VolumeOverview::not_saved),
       field(49, "Conflict", &VolumeOverview::conflict),
-      field(50, "HasMirrors", &VolumeOverview::has_mirrors));
+      field(50, "HasMirrors", &VolumeOverview::has_mirrors),
+      field(60, "MirrorNodes", &VolumeOverview::mirror_nodes),
+      field(61, "GroupCopies", &VolumeOverview::group_copies),
+      field(62, "Group", &VolumeOverview::group));
 };
 
 // The response to GET /volumes/{name}/size, for a host directory or a volume with o=bind.

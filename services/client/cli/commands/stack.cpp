@@ -152,9 +152,16 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
 
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
 
+// A board that is down reports no end of its tasks.
 Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services) {
   for (bool runs = true; std::exchange(runs, false); sleep_for(milliseconds(150))) {
+    std::set<std::string> up;
+    ES_CHECK(engine.for_each("/nodes", [&](const Json& node) {
+      if (text_at(node, "/Status/State") != "down") up.insert(text_at(node, "/ID"));
+      return Status();
+    }));
     ES_CHECK(engine.for_each("/tasks", [&](const Json& task) {
+      if (!up.contains(text_at(task, "/NodeID"))) return Status();
       for (const auto& [name, id] : services)
         runs = runs ||
                (text_at(task, "/ServiceID") == id && text_at(task, "/Status/State") == "running");

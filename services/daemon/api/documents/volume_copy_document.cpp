@@ -98,6 +98,7 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   if (!copy.traits.conflict.empty() && !state::VolumeNames(draft).service_of(draft, copy).empty())
     out.conflict = copy.traits.conflict;
   out.has_mirrors = !copy.mirrors.empty();
+  for (const VolumeMirror& one : copy.mirrors) out.mirror_nodes.push_back(one.node_id);
   out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;
