@@ -10,6 +10,7 @@ namespace es::agent {
 using Change = ports::MirrorChange;
 
 void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
+  std::ranges::sort(volumes, {}, &VolumeSummary::name);
   for (VolumeSummary& one : volumes) {
     const VolumeSummary* const known = find_volume(one.name);
     if (known == nullptr || known->fault == DiskFault::kNone || one.is_absent ||
@@ -93,6 +94,7 @@ const VolumeSummary* NodeVolumes::lost_in_group(const std::string& name) const {
 }
 
 void NodeVolumes::set_mirrors(Instant now, std::vector<MirrorSummary> mirrors) {
+  std::ranges::sort(mirrors, {}, &MirrorSummary::id);
   mirrors_ = std::move(mirrors);
   mirrors_seen_at_ = now;
   mark_unreported();
@@ -125,46 +127,53 @@ std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
 
 std::optional<wire::VolumeInventory> NodeVolumes::take_inventory(Instant now) {
   if (std::exchange(is_reported_, true) || !volumes_) return std::nullopt;
-  wire::VolumeInventory inventory{*volumes_,
-                                  mirrors_at(now),
-                                  passes_.move_reports(),
-                                  mirrors_.has_value(),
-                                  paths_.found(),
-                                  passes_.failing(),
-                                  findings_,
-                                  lease_reports_,
-                                  holds_};
+  wire::VolumeInventory inventory = self_report_;
+  inventory.volumes = *volumes_;
+  inventory.mirrors = mirrors_at(now);
+  inventory.moves = passes_.move_reports();
+  inventory.has_mirrors = mirrors_.has_value();
+  inventory.paths = paths_.found();
+  inventory.failing_mirrors = passes_.failing();
   for (VolumeSummary& volume : inventory.volumes) volume.record = {volume.record.lineage};
   for (MirrorSummary& mirror : inventory.mirrors) mirror.record = {};
   return inventory;
 }
 
 void NodeVolumes::set_lease_reports(std::vector<LeaseReport> reports) {
-  if (std::exchange(lease_reports_, std::move(reports)) != lease_reports_) mark_unreported();
+  if (std::exchange(self_report_.leases, std::move(reports)) != self_report_.leases)
+    mark_unreported();
+}
+
+void NodeVolumes::set_unfenced_writers(std::vector<TaskId> tasks) {
+  std::vector<TaskId>& known = self_report_.unfenced_writers;
+  if (std::exchange(known, std::move(tasks)) != known) mark_unreported();
+}
+
+void NodeVolumes::set_disk_low(bool is_low) {
+  if (std::exchange(self_report_.is_disk_low, is_low) != is_low) mark_unreported();
 }
 
 void NodeVolumes::set_holds(std::vector<wire::HoldReport> holds) {
-  if (std::exchange(holds_, std::move(holds)) != holds_) mark_unreported();
+  if (std::exchange(self_report_.holds, std::move(holds)) != self_report_.holds) mark_unreported();
 }
 
 void NodeVolumes::set_findings(const wire::FindingsReport& report) {
-  if (std::ranges::count(findings_, report) > 0 || !assignments_) return;
-  std::erase_if(findings_, [&](const wire::FindingsReport& one) {
+  if (std::ranges::count(self_report_.findings, report) > 0 || !assignments_) return;
+  std::erase_if(self_report_.findings, [&](const wire::FindingsReport& one) {
     return one.mirror == report.mirror ||
            (std::ranges::count(assignments_->outgoing, one.mirror, &wire::OutgoingMirror::id) ==
                 0 &&
             std::ranges::count(assignments_->volumes, one.mirror,
                                &wire::AbandonedVolume::demoted_to) == 0);
   });
-  findings_.push_back(report);
+  self_report_.findings.push_back(report);
   mark_unreported();
 }
 
 std::optional<Duration> NodeVolumes::mirror_age(Instant now, VolumeMirrorId id) const {
-  for (const MirrorSummary& one : mirrors_at(now)) {
-    if (one.id == id && one.is_complete) return one.age;
-  }
-  return std::nullopt;
+  const MirrorSummary* const mirror = find_mirror(id);
+  if (mirror == nullptr || !mirror->is_complete || !mirror->age) return std::nullopt;
+  return *mirror->age + (now - mirrors_seen_at_);
 }
 
 std::vector<wire::MirrorReadings> NodeVolumes::readings(Instant now) const {
@@ -172,7 +181,6 @@ std::vector<wire::MirrorReadings> NodeVolumes::readings(Instant now) const {
   for (const MirrorSummary& one : mirrors_at(now)) {
     if (one.is_complete && one.age) all.push_back({one.id, one.name, one.age->ns});
   }
-  if (all.size() > wire::kMaxMirrorReadings) all.resize(wire::kMaxMirrorReadings);
   return all;
 }
 
@@ -196,18 +204,21 @@ std::optional<wire::VolumeInventory> NodeVolumes::listed() const {
 
 const VolumeSummary* NodeVolumes::find_volume(const std::string& name) const {
   if (!volumes_) return nullptr;
-  const auto found = std::ranges::find(*volumes_, name, &VolumeSummary::name);
-  return found == volumes_->end() ? nullptr : &*found;
+  const auto found = std::ranges::lower_bound(*volumes_, name, {}, &VolumeSummary::name);
+  return found == volumes_->end() || found->name != name ? nullptr : &*found;
 }
 
-bool NodeVolumes::has_mirror(VolumeMirrorId id) const {
-  return mirrors_ && std::ranges::count(*mirrors_, id, &MirrorSummary::id) > 0;
+const MirrorSummary* NodeVolumes::find_mirror(VolumeMirrorId id) const {
+  if (!mirrors_) return nullptr;
+  const auto found = std::ranges::lower_bound(*mirrors_, id, {}, &MirrorSummary::id);
+  return found == mirrors_->end() || found->id != id ? nullptr : &*found;
 }
+
+bool NodeVolumes::has_mirror(VolumeMirrorId id) const { return find_mirror(id) != nullptr; }
 
 const MirrorDamage* NodeVolumes::damage_of(VolumeMirrorId id) const {
-  if (!mirrors_) return nullptr;
-  const auto found = std::ranges::find(*mirrors_, id, &MirrorSummary::id);
-  return found != mirrors_->end() && found->damage ? &*found->damage : nullptr;
+  const MirrorSummary* const found = find_mirror(id);
+  return found != nullptr && found->damage ? &*found->damage : nullptr;
 }
 
 bool NodeVolumes::may_fail_over(const MirrorDamage& damage) const {
@@ -262,7 +273,8 @@ bool NodeVolumes::is_only_shared_writer(const LocalTask& local) const {
   return writes;
 }
 
-std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name) const {
+std::optional<std::string> NodeVolumes::obstacle_to_open(
+    const std::string& name, const std::vector<std::string>& all) const {
   if (is_abandoned(name)) return "waiting until volume " + name + " is set aside";
   if (is_in_transit(name)) return "waiting for the move of volume " + name;
   if (const VolumeSummary* const volume = find_volume(name); volume != nullptr && volume->is_absent)
@@ -280,10 +292,13 @@ std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name
     return "waiting until a leader or its mirror's node confirms that this node still owns "
            "volume " +
            name;
-  if (without_lease_.contains(name))
-    return "waiting for the lease of volume " + name +
-           "; if no other board runs, use `edgeswarm volume unfence " + name + "` on this one";
-  return std::nullopt;
+  if (!without_lease_.contains(name)) return std::nullopt;
+  std::string names = name;
+  for (const std::string& other : all) {
+    if (other != name && without_lease_.contains(other)) names += " " + other;
+  }
+  return "waiting for the lease of volume " + name +
+         "; if no other board runs, use `edgeswarm volume unfence " + names + "` on this one";
 }
 
 bool NodeVolumes::is_abandoned(const std::string& name) const {
@@ -307,7 +322,7 @@ void NodeVolumes::add_abandonments(const IsVolumeOpen& is_open, Requests& reques
     if (volume == nullptr || find_volume(new_name) != nullptr || is_open(name)) continue;
     if (!digest.empty()) {
       const bool differs =
-          std::ranges::count(findings_, demoted_to, &wire::FindingsReport::mirror) > 0;
+          std::ranges::count(self_report_.findings, demoted_to, &wire::FindingsReport::mirror) > 0;
       if (differs || volume->handed_over == verification_mark(demoted_to)) continue;
       requests[demoted_to.to_string()] = MirrorRequest{Change{.kind = Change::Kind::kVerify,
                                                               .mirror = demoted_to,

@@ -36,7 +36,7 @@ class NodeVolumes {
   bool has_unreported() const { return volumes_ && !is_reported_; }
   // Returns the inventory if it is known, and has_unreported().
   std::optional<wire::VolumeInventory> take_inventory(Instant now);
-  // At most wire::kMaxMirrorReadings.
+  // Returns the failed passes from this node, and the age of each mirror on it.
   std::vector<wire::MirrorReadings> readings(Instant now) const;
 
   // They stay in force without a leader.
@@ -80,8 +80,14 @@ class NodeVolumes {
   // See node::IsolationFence.
   void set_isolated(bool is_isolated) { is_isolated_ = is_isolated; }
   bool is_isolated() const { return is_isolated_; }
-  // Returns why no container may open the volume now; nothing if one may.
-  std::optional<std::string> obstacle_to_open(const std::string& name) const;
+  // See wire::VolumeInventory for both.
+  void set_unfenced_writers(std::vector<TaskId> tasks);
+  void set_disk_low(bool is_low);
+  bool is_disk_low() const { return self_report_.is_disk_low; }
+  // Returns why no container may open the volume now; nothing if one may. `all` has the volumes of the
+  // task, for the advice.
+  std::optional<std::string> obstacle_to_open(const std::string& name,
+                                              const std::vector<std::string>& all = {}) const;
 
   // Returns when to call it again.
   Instant tick(Instant now, const IsVolumeOpen& is_open, std::vector<Effect>& effects);
@@ -106,9 +112,11 @@ class NodeVolumes {
   void log_deletion(const Effect& request, std::vector<Effect>& effects) const;
   std::vector<MirrorSummary> mirrors_at(Instant now) const;
 
-  std::optional<std::vector<VolumeSummary>> volumes_;
-  std::optional<std::vector<MirrorSummary>> mirrors_;
-  Instant mirrors_seen_at_;  // their ages count from this time
+  const MirrorSummary* find_mirror(VolumeMirrorId id) const;
+
+  std::optional<std::vector<VolumeSummary>> volumes_;  // sorted by name
+  std::optional<std::vector<MirrorSummary>> mirrors_;  // sorted by ID
+  Instant mirrors_seen_at_;                            // their ages count from this time
   bool is_reported_ = false;
   bool is_isolated_ = false;
   std::optional<wire::VolumeAssignments> assignments_;
@@ -123,9 +131,8 @@ class NodeVolumes {
   Instant faulty_since_ = kNever;
   std::set<std::string> without_lease_;
   std::set<VolumeMirrorId> leased_;
-  std::vector<LeaseReport> lease_reports_;
-  std::vector<wire::HoldReport> holds_;
-  std::vector<wire::FindingsReport> findings_;  // of the mirrors that are assigned
+  // This has the parts of the inventory that the setters give. The findings are those of assigned mirrors.
+  wire::VolumeInventory self_report_;
 };
 
 }  // namespace es::agent

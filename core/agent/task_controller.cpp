@@ -102,7 +102,7 @@ std::optional<std::string> TaskController::wait_for_data(const LocalTask& local)
   if (volumes_.is_isolated() && volumes_.is_only_shared_writer(local))
     return "waiting until this node hears another one, because that may write to the same storage";
   for (const std::string& volume : local.volumes) {
-    if (auto obstacle = volumes_.obstacle_to_open(volume)) return obstacle;
+    if (auto obstacle = volumes_.obstacle_to_open(volume, local.volumes)) return obstacle;
     // With start-first, and among replicas, the other task is not stopping when this one starts.
     if (tasks_.has_open(volume, true))
       return "waiting until the previous task has closed volume " + volume;
@@ -346,7 +346,11 @@ void TaskController::evict(TaskId id, const std::string& reason, bool is_for_mem
 void TaskController::on_exited(WallTime wall, LocalTask& local,
                                const ports::ContainerExited& exit) {
   health_.stop(local.task.id);
-  const bool is_restart = std::exchange(local.is_restart_requested, false);
+  // The fence says nothing about the program, so the restart policy does not apply.
+  const bool is_fenced = exit.has_passed_deadline && local.eviction_reason.empty();
+  if (is_fenced)
+    local.eviction_reason = "it was ended, because another node might have replaced it";
+  const bool is_restart = std::exchange(local.is_restart_requested, false) || is_fenced;
   const bool was_stopped =
       std::exchange(local.container, ContainerPhase::kExited) == ContainerPhase::kStopping;
   // The reason for the end was already reported, and this is only how it was stopped

@@ -1,1 +1,1 @@
-es_module(dispatcher DEPS state)
+es_module(dispatcher DEPS placement state)

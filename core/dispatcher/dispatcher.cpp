@@ -31,12 +31,6 @@ bool is_followed(const state::Ref<Service>& service) {
   return service && service->spec.labels.contains(kFollowLabel);
 }
 
-bool is_only_replica(const state::Ref<Service>& service) {
-  if (!service || !service->spec.mode.replicated || slot_count_of(service->spec.mode) != 1)
-    return false;
-  return mounts_named_volume(*service->spec.task) || has_shared_binds(*service->spec.task);
-}
-
 // Adds what the node needs of the service's labels: whether the floating address follows it, and those
 // that the container's placeholders read. The tables do not store them for each task.
 Task with_service_labels(const state::Tables& tables, Task task) {
@@ -156,6 +150,7 @@ std::map<NodeId, uint64_t> Dispatcher::sessions() const {
 void Dispatcher::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { track(altered); }, event);
   keepers_.on_event(event);
+  shared_writers_.on_event(event);
   dependencies_.on_event(event);
 }
 
@@ -179,6 +174,11 @@ void Dispatcher::send_again(const Task& task) {
 
 void Dispatcher::update_keepers(const state::Tables& tables, const state::Liveness& liveness) {
   for (const NodeId node : keepers_.update(tables, liveness)) dirty_.insert(node);
+}
+
+void Dispatcher::update_shared_writers(const state::Tables& tables,
+                                       const state::Liveness& liveness) {
+  for (const NodeId node : shared_writers_.update(tables, liveness)) dirty_.insert(node);
 }
 
 void Dispatcher::track(const state::Altered<Network>& network) {
@@ -467,6 +467,7 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   }
   wire::VolumeAssignments volumes = volume_assignments(tables, node, *volume_names_);
   volumes.paths = host_paths_;
+  volumes.irreplaceable = shared_writers_.irreplaceable_on(node);
   if (session.volumes != volumes && !flush.put(volumes)) return;
   const ImageRetention images = keepers_.retention_of(node);
   if (session.images != images && !flush.put(images)) return;

@@ -14,6 +14,7 @@
 #include "core/dispatcher/dependency_watch.h"
 #include "core/dispatcher/image_keepers.h"
 #include "core/dispatcher/session.h"
+#include "core/dispatcher/shared_writers.h"
 #include "core/state/data_use.h"
 #include "core/state/event.h"
 #include "core/state/tables.h"
@@ -54,6 +55,8 @@ class Dispatcher {
 
   // Call this before flush(), to choose the nodes that keep loaded images.
   void update_keepers(const state::Tables& tables, const state::Liveness& liveness);
+  // Call this before flush(), to tell nodes which writers to shared storage they need not end.
+  void update_shared_writers(const state::Tables& tables, const state::Liveness& liveness);
   // Call this before flush(), to tell tasks whether they must wait for a dependency.
   void update_dependants(const state::Tables& tables, const state::Liveness& liveness);
   DependencyWatch& dependencies() { return dependencies_; }
@@ -107,6 +110,7 @@ class Dispatcher {
   bool needs_tunnels_ = false;
   bool have_reports_changed_ = true;  // since the last flush
   ImageKeepers keepers_;
+  SharedWriters shared_writers_;
   DependencyWatch dependencies_;
   // As of the last flush. Not set until the log can hold the devices of nodes.
   std::optional<wire::DeviceNames> device_names_;

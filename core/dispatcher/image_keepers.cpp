@@ -129,8 +129,8 @@ void ImageKeepers::choose(const std::vector<Candidate>& ranked, const state::Ima
 
 std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
                                          const state::Liveness& liveness) {
-  const bool has_other_liveness =
-      std::exchange(liveness_changes_, liveness.changes()) != liveness.changes();
+  const uint64_t changes = liveness.changes() - liveness.digest_changes();
+  const bool has_other_liveness = std::exchange(liveness_changes_, changes) != changes;
   if (!std::exchange(is_dirty_, false) && !has_other_liveness) return {};
   Plan plan;
   const state::ImageCatalog catalog(tables);

@@ -93,7 +93,8 @@ constexpr Rule kRules[] = {
     {K::kStreamInput, "StreamInput", kFromManagers, kToAll, 33 * kKiB, kSmall, 4},
     {K::kStreamOutput, "StreamOutput", kFromMembers, kToManagers, 33 * kKiB, kSmall, 4},
     {K::kReadingsRequest, "ReadingsRequest", kFromManagers, kToAll, kShort, kSmall, 4},
-    {K::kReadingsReply, "ReadingsReply", kFromMembers, kToManagers, 64 * kKiB, kSmall, 4},
+    // The ages of kMaxVolumesPerNode mirrors take about 128 KiB.
+    {K::kReadingsReply, "ReadingsReply", kFromMembers, kToManagers, 192 * kKiB, kSmall, 4},
     // A node takes a pass only from the node that the leader has named for that mirror.
     {K::kPassStream, "PassStream", kFromMembers, kToAll, 33 * kKiB, kSmall, 4},
     {K::kHistorySync, "HistorySync", kFromManagers, kToManagers, 128 * kKiB, 2 * kSmall, 4},

@@ -275,6 +275,8 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
     for (std::string* text : {&findings.full_read_reason, &findings.difference})
       *text = one_line(shortened(*text, kMaxPassErrorBytes));
   }
+  if (inventory.unfenced_writers.size() > kMaxTasksPerNode)
+    inventory.unfenced_writers.resize(kMaxTasksPerNode);
   if (inventory.holds.size() > kMaxVolumesPerNode) inventory.holds.clear();
   if (inventory.leases.size() > 2 * kMaxVolumesPerNode) inventory.leases.clear();
   std::erase_if(inventory.leases, [](const LeaseReport& one) {

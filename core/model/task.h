@@ -247,7 +247,8 @@ struct Task {
   // A restore has found the task with another specification than the backup has. Its board runs and
   // restarts it from its own record. The `spec` in the tables is the service's, and no board gets it.
   bool is_held = false;
-  // Only in assignments: its service has one replica, so no other task may write to its shared storage.
+  // In assignments: its service has one replica, so no other task may write to its shared storage. In
+  // the tables: its node has reported that it would not end this writer by itself, so none may start.
   bool is_only_replica = false;
   bool is_unpacked = false;  // Its service had kUnpackedLabel when the task was created.
   // The task runs its slot's earlier version, because no node takes one with this `spec_version`.

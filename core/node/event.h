@@ -213,6 +213,10 @@ struct ShutdownChanged {
 struct HostNetworkChanged {};
 // Since the last such event, tasks or clients have sent packets to tasks on other nodes.
 struct TunnelUsed {};
+// The room on the disk of the volumes has become low, or is enough again.
+struct DiskRoomChanged {
+  bool is_low = false;
+};
 // A client wants all data paths probed; see PathMonitor::begin_check().
 struct PathCheckRequested {};
 // The result of ProbePaths.
@@ -242,7 +246,7 @@ using EventBody =
                  ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
                  RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived,
                  DevicesScanned, MirrorsChanged, PassChanged, EvictionRequested, DiskChecked,
-                 PathsScanned, TunnelUsed, PassFound, DaemonStopping, LeaseWaived>;
+                 PathsScanned, TunnelUsed, PassFound, DaemonStopping, LeaseWaived, DiskRoomChanged>;
 
 struct Event {
   Instant now;

@@ -53,6 +53,7 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
       [&](const MirrorsChanged& event) { agent.volumes().set_mirrors(step.now, event.mirrors); },
       [&](const PassChanged& event) { agent.pass_changed(step.now, event.mirror, event.result); },
       [&](const PassFound& event) { agent.volumes().set_findings(event.report); },
+      [&](const DiskRoomChanged& event) { agent.volumes().set_disk_low(event.is_low); },
       [&](const PathsScanned& event) { agent.set_paths(step.now, event.paths); },
       [&](const ImagesChanged& event) { agent.set_images(event.images); },
       [&](const DevicesScanned& event) { agent.set_devices(event.scan); },

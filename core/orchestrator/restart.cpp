@@ -8,6 +8,7 @@
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/releases/handover.h"
 #include "core/orchestrator/slot_versions.h"
+#include "core/orchestrator/unseen_writers.h"
 #include "core/state/dirty.h"
 #include "core/state/planned_downtime.h"
 #include "core/state/prefetch.h"
@@ -71,6 +72,7 @@ Instant blocks_until(const Round& round, const Task& old, Instant since) {
   // It may still write to its data, and its node may only be rebooting.
   const bool has_data = old.connectivity != Connectivity::kFenced && is_stateful(old);
   if (state == NodeState::kDown) {
+    if (may_write_unseen(old, *round.draft.node(old.node_id))) return kNever;
     const Duration delay = std::max(round.policy.stateful_delay,
                                     planned_downtime(round.draft, *round.draft.node(old.node_id)));
     return has_data ? round.down_since(old.node_id) + delay : since;

@@ -232,6 +232,12 @@ std::string missing_resources(const Request& request, const Candidates& candidat
 }
 
 Request request_for(const state::Draft& draft, const Task& task) {
+  Request request = request_without_volumes(draft, task);
+  request.volumes = volume_constraint_of(draft, task);
+  return request;
+}
+
+Request request_without_volumes(const state::Draft& draft, const Task& task) {
   Request request{task};
   if (const auto service = draft.service(task.service_id); service && service->spec.endpoint) {
     request.needs_tunnel = draft.count<Node>() > 1 &&
@@ -245,7 +251,6 @@ Request request_for(const state::Draft& draft, const Task& task) {
     request.is_encrypted = request.is_encrypted || network->spec.encrypted;
     request.has_ipv6 = request.has_ipv6 || network->spec.ipv6;
   }
-  request.volumes = volume_constraint_of(draft, task);
   request.devices = device_constraint_of(draft, task);
   return request;
 }

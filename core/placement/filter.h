@@ -30,6 +30,8 @@ struct Request {
 
 // The result refers to `task`.
 Request request_for(const state::Draft& draft, const Task& task);
+// This is much cheaper, and suits only callers that skip Filter::kVolumes.
+Request request_without_volumes(const state::Draft& draft, const Task& task);
 
 // The filters, in the order of the checks. The first filter that fails is the reason for a node.
 enum class Filter : uint8_t {

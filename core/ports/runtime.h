@@ -123,6 +123,7 @@ struct ContainerExited {
   // without ContainerConfig::checks_data, and in any doubt. The check delays this event by at most
   // kDataCheckTimeout.
   bool is_data_unchanged = false;
+  bool has_passed_deadline = false;  // SIGKILL has ended it; see Runtime::fence_volumes().
 };
 using ContainerEvent = std::variant<ContainerStarted, ContainerStartFailed, ContainerExited>;
 
@@ -134,6 +135,8 @@ struct AdoptedContainer {
 
 // By the name of a volume, on the monotonic clock. Not set: as an earlier daemon has left it.
 using VolumeDeadlines = std::map<std::string, std::optional<Instant>>;
+// Returns the name under which VolumeDeadlines has the shared storage of one task. No volume has it.
+inline std::string shared_storage_name(TaskId task) { return "task/" + task.to_string(); }
 
 class Runtime {
  public:

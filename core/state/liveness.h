@@ -58,9 +58,22 @@ class Liveness {
       if (!one.age && one.digest.empty()) continue;
       reports[one.id] = {one.age ? std::optional(now - *one.age) : std::nullopt, one.digest};
       const MirrorReport* const known = find_mirror(node, one.id);
-      if (known == nullptr || (one.age && !known->time) || known->digest != one.digest) ++changes_;
+      const bool is_first = known == nullptr || (one.age && !known->time);
+      if (!is_first && known->digest == one.digest) continue;
+      ++changes_;
+      digest_changes_ += !is_first;
     }
     mirrors_[node] = std::move(reports);
+  }
+
+  // See wire::VolumeInventory::is_disk_low.
+  bool is_disk_low(NodeId node) const { return low_disks_.contains(node); }
+  // This counts as no change, because it only decides where the next mirror goes.
+  void set_disk_low(NodeId node, bool is_low) {
+    if (is_low)
+      low_disks_.insert(node);
+    else
+      low_disks_.erase(node);
   }
 
   void set(NodeId node, NodeState state) {
@@ -72,6 +85,7 @@ class Liveness {
   }
   void forget(NodeId node) {
     inventoried_.erase(node);
+    low_disks_.erase(node);
     mirrors_.erase(node);
     paths_.erase(node);
     const auto entry = entries_.extract(node);
@@ -80,6 +94,8 @@ class Liveness {
 
   // How often something has changed.
   uint64_t changes() const { return changes_; }
+  // How many of these were only a mirror's new digest, which each pass with changes brings.
+  uint64_t digest_changes() const { return digest_changes_; }
   // The nodes whose state has changed since changes() returned `changes`. Each node appears once;
   // forgotten nodes do not appear.
   std::vector<NodeId> changed_since(uint64_t changes) const {
@@ -108,10 +124,12 @@ class Liveness {
   std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
   std::set<NodeId> inventoried_;
+  std::set<NodeId> low_disks_;
   std::map<NodeId, HostPaths> paths_;
   std::map<NodeId, std::map<VolumeMirrorId, MirrorReport>> mirrors_;
   HostPaths no_paths_;
   uint64_t changes_ = 0;
+  uint64_t digest_changes_ = 0;
 };
 
 }  // namespace es::state

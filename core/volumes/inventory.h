@@ -37,4 +37,8 @@ void record_host_paths(state::Draft& draft, NodeId node, const HostPaths& paths)
 // placed before the cluster had bindings.
 void bind_volumes_in_use(state::Draft& draft, const Service& service);
 
+// Takes wire::VolumeInventory::unfenced_writers. The fact is stored, because the node may be the leader,
+// and the next one must not replace these tasks either.
+void record_unfenced_writers(state::Draft& draft, NodeId node, const std::vector<TaskId>& writers);
+
 }  // namespace es::volumes

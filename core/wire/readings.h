@@ -20,10 +20,11 @@
 
 namespace es::wire {
 
-// With these limits, a reply stays below the 64 KiB that a manager accepts.
+// With these limits, a reply stays below the size that a manager accepts.
 constexpr size_t kMaxTaskReadings = 800;
 constexpr size_t kMaxCardReadings = 4;
-constexpr size_t kMaxMirrorReadings = 40;
+// This is for the names and errors of all mirrors together. Each mirror has its age in any case.
+constexpr size_t kMaxMirrorTextBytes = 16 << 10;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
 constexpr size_t kMaxIncidents = 8;
 constexpr size_t kMaxSilentNfsServers = 4;

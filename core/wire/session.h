@@ -210,6 +210,9 @@ struct VolumeAssignments {
   Labels discarded = {};                  // the volumes to delete, each with its reason for the log
   std::vector<KnownRecord> records = {};  // of the volumes that lack one, or have mirror settings
   Labels named = {};  // for each volume of this node that a service names, that service
+  // No other node could replace the task of these services, so it may outlive this node's daemon
+  // although it writes to shared storage.
+  std::vector<ServiceId> irreplaceable = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Volumes", &VolumeAssignments::volumes),
@@ -221,7 +224,8 @@ struct VolumeAssignments {
                  field(7, "Replacements", &VolumeAssignments::replacements),
                  field(20, "Discarded", &VolumeAssignments::discarded),
                  field(21, "Records", &VolumeAssignments::records),
-                 field(22, "Named", &VolumeAssignments::named));
+                 field(22, "Named", &VolumeAssignments::named),
+                 field(23, "Irreplaceable", &VolumeAssignments::irreplaceable));
   bool operator==(const VolumeAssignments&) const = default;
 };
 
@@ -337,6 +341,9 @@ struct VolumeInventory {
   std::vector<FindingsReport> findings = {};         // the same, once a pass has succeeded
   std::vector<LeaseReport> leases = {};
   std::vector<HoldReport> holds = {};
+  // These tasks write to shared storage, and would outlive the daemon; see node::IsolationFence.
+  std::vector<TaskId> unfenced_writers = {};
+  bool is_disk_low = false;  // The disk of the volumes has no room for a further mirror.
 
   static constexpr auto kFields = field_list(
       field(1, "Volumes", &VolumeInventory::volumes),
@@ -345,7 +352,9 @@ struct VolumeInventory {
       field(5, "Paths", &VolumeInventory::paths),
       field(6, "FailingMirrors", &VolumeInventory::failing_mirrors),
       field(7, "Findings", &VolumeInventory::findings),
-      field(8, "Leases", &VolumeInventory::leases), field(9, "Holds", &VolumeInventory::holds));
+      field(8, "Leases", &VolumeInventory::leases), field(9, "Holds", &VolumeInventory::holds),
+      field(10, "UnfencedWriters", &VolumeInventory::unfenced_writers),
+      field(11, "DiskLow", &VolumeInventory::is_disk_low));
   bool operator==(const VolumeInventory&) const = default;
 };
 

@@ -31,6 +31,7 @@ CORE["orchestrator"].add("allocator")  # a command must know whether a range is 
 for _module in ("scheduler", "orchestrator"):
     CORE[_module] |= {"placement", "volumes"}  # both give nodes to tasks
 CORE["volumes"].add("placement")  # a copy goes only where its tasks can follow
+CORE["dispatcher"].add("placement")  # a node learns whether another one could replace its task
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 

@@ -248,7 +248,7 @@ Status ClusterScenario::restart(Line& line) {
   ES_CHECK(line.finish());
   if (!board->is_up()) return invalid("no daemon runs on '" + name + "'");
   world_.kill_daemon(*board);
-  world_.power_on(*board);
+  if (line.command() == "restart") world_.power_on(*board);
   return {};
 }
 

@@ -70,6 +70,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"lan-link", &ClusterScenario::lan_link},
       Handler{"check-paths", &ClusterScenario::check_paths},
       Handler{"restart", &ClusterScenario::restart},
+      Handler{"kill-daemon", &ClusterScenario::restart},
       Handler{"disk", &ClusterScenario::disk},
       Handler{"card", &ClusterScenario::card},
       Handler{"unfence", &ClusterScenario::unfence_board},

@@ -163,8 +163,10 @@ void ScriptedRuntime::fence(TaskId task, ContainerState& state) {
   constexpr Duration kLateness = kLeaseDuration / 10 + seconds(3);
   Instant at = kNever;
   for (const auto& [name, deadline] : deadlines_) {
-    if (state.volumes.contains(name))
-      at = earlier(at, deadline ? *deadline + kLateness : state.fenced_at);
+    if (state.volumes.contains(name) || name == ports::shared_storage_name(task))
+      at =
+          earlier(at, deadline ? *deadline + (state.volumes.contains(name) ? kLateness : seconds(1))
+                               : state.fenced_at);
   }
   if (std::exchange(state.fenced_at, at) == at || at == kNever) return;
   schedule_.after(std::max(at - schedule_.now(), Duration()), [this, task, at, run = state.run] {
@@ -244,6 +246,7 @@ void ScriptedRuntime::exited(TaskId task, uint64_t run, int64_t code) {
   exit.is_data_unchanged =
       found->second.checks_data &&
       (!found->second.behaviour.writes || found->second.storage != Storage::kStateful);
+  exit.has_passed_deadline = code == 137 && found->second.fenced_at <= schedule_.now();
   found->second.last = exit;
   hold(found->second, false);
   if (faults_.exits_are_lost) {

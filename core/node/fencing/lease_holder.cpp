@@ -59,9 +59,10 @@ void LeaseHolder::waive(const std::string& volume) {
 
 void LeaseHolder::follow_leader(Instant now,
                                 const std::vector<wire::LeaseAssignment>& assignments) {
+  std::set<std::string_view> names;
+  for (const wire::LeaseAssignment& one : assignments) names.insert(one.name);
   std::erase_if(leases_, [&](const auto& one) {
-    return !one.second.is_promised &&
-           std::ranges::count(assignments, one.first, &wire::LeaseAssignment::name) == 0;
+    return !one.second.is_promised && !names.contains(one.first);
   });
   for (const wire::LeaseAssignment& one : assignments) {
     const auto known = leases_.find(one.name);
@@ -136,18 +137,18 @@ void LeaseHolder::save() {
   writes_.add(std::move(batch));
 }
 
-void LeaseHolder::advance(Step& step, bool is_daemon_stopping, std::vector<LeaseReport>& reports) {
+void LeaseHolder::advance(Step& step, bool is_daemon_stopping, ports::VolumeDeadlines deadlines,
+                          std::vector<LeaseReport>& reports) {
   const auto& assignments = agent_.volumes().assignments();
   if (assignments) follow_leader(step.now, assignments->leases);
   deadline_ = kNever;
-  if (leases_.empty() && saved_.empty() && fenced_ && fenced_->empty()) return;
+  if (leases_.empty() && saved_.empty() && fenced_ == deadlines) return;
   forget_removed_volumes();
   save();
   const bool is_leaving = agent_.is_shutting_down();
   const bool is_due =
       std::exchange(was_leaving_, is_leaving) != is_leaving || step.now >= next_request_;
   if (is_due) next_request_ = step.now + kLeaseRequestInterval;
-  ports::VolumeDeadlines deadlines;
   std::set<std::string> closed;
   for (auto& [name, lease] : leases_) {
     // Without its disk, the owner lets the lease run out, so that the mirror takes over.

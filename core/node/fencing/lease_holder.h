@@ -27,8 +27,10 @@ class LeaseHolder {
   void receive(Step& step, NodeId from, const wire::OwnershipReply& reply);
   // The operator has declared that no other node runs the volume's tasks.
   void waive(const std::string& volume);
-  // Adds its reports. Call this before the agent acts.
-  void advance(Step& step, bool is_daemon_stopping, std::vector<LeaseReport>& reports);
+  // Adds its reports, and gives the runtime its deadlines together with `deadlines`. Call this before
+  // the agent acts.
+  void advance(Step& step, bool is_daemon_stopping, ports::VolumeDeadlines deadlines,
+               std::vector<LeaseReport>& reports);
   Instant next_deadline() const { return deadline_; }
 
   // Returns true if the tasks of the volume need a lease; without a name, those of any.

@@ -46,9 +46,9 @@ class VolumeFencing {
     std::vector<LeaseReport> reports;
     ownership_.advance(step);
     hold_.advance(step);
-    isolation_.advance(step.now);
+    ports::VolumeDeadlines deadlines = isolation_.advance(step.now);
     faults_due_ = agent_.volumes().apply_faults(step.now, agent_.disk_fault());
-    holder_.advance(step, is_daemon_stopping_, reports);
+    holder_.advance(step, is_daemon_stopping_, std::move(deadlines), reports);
     granter_.advance(step, is_daemon_stopping_, reports);
     agent_.volumes().set_lease_reports(std::move(reports));
   }

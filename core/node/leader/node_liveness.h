@@ -134,6 +134,7 @@ class NodeLiveness {
     states_.set_has_inventory(node);
     states_.set_mirrors(now, node, inventory.mirrors);
     states_.set_paths(node, inventory.paths);
+    states_.set_disk_low(node, inventory.is_disk_low);
   }
   void set_link(const LinkState& link) {
     link_ = link;

@@ -153,6 +153,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       volumes::record_inventory(draft, from, report.inventory->volumes, step.prng);
       volumes::record_mirrors(draft, from, *report.inventory);
       volumes::record_leases(draft, from, report.inventory->leases);
+      volumes::record_unfenced_writers(draft, from, report.inventory->unfenced_writers);
       liveness_.record_inventory(step.now, from, *report.inventory);
       volumes::record_host_paths(draft, from, report.inventory->paths);
     }
@@ -248,6 +249,7 @@ void SessionServer::force_reregistration(Step& step) {
 
 void SessionServer::flush(Step& step) {
   dispatcher_.update_keepers(replica_.tables(), liveness_.states());
+  dispatcher_.update_shared_writers(replica_.tables(), liveness_.states());
   dispatcher_.update_dependants(replica_.tables(), liveness_.states());
   for (dispatcher::Outgoing& out : dispatcher_.flush(step.now, replica_.tables())) {
     const auto node = replica_.tables().node(out.to);

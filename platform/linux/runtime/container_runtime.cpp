@@ -249,6 +249,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
     resolv_confs_.remove(TaskDirectory(options_, task));
     draining_.erase(task);
   }
+  fence_.explain(task, event);
   const bool removal = last && removing_.erase(task) > 0;
   if (last && !removal) clean_up_exited(task);
   if (const auto* exited = std::get_if<ports::ContainerExited>(&event); exited && !removal) {
@@ -380,8 +381,9 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
 ports::ContainerEvent ContainerRuntime::finalize_unwatched(TaskId task) {
   const TaskDirectory directory(options_, task);
   reap_shim(directory);
-  const auto last = read_exit(directory.path());
+  auto last = read_exit(directory.path());
   if (!last) cgroups_.kill(directory.name());
+  if (last) fence_.explain(task, *last);
   clean_up_exited(task);
   if (last) return *last;
   if (read_container_pid(directory.path()) <= 0) {

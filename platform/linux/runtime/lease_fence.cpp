@@ -4,17 +4,22 @@
 #include <sys/file.h>
 #include <sys/wait.h>
 
+#include <csignal>
+
+#include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/runtime/child_process.h"
 
 namespace es::runtime {
 
 Status LeaseFence::update(TaskId task) const {
-  const auto used = volumes_.uses().find(task);
-  if (used == volumes_.uses().end()) return {};
+  std::vector<std::string> names{ports::shared_storage_name(task)};
+  if (const auto used = volumes_.uses().find(task); used != volumes_.uses().end())
+    names.insert(names.end(), used->second.begin(), used->second.end());
   Instant deadline = kNever;
-  bool is_kept = false;
-  for (const std::string& volume : used->second) {
+  // A deadline that has passed stays, because it says why the container has ended.
+  bool is_kept = has_expired(task);
+  for (const std::string& volume : names) {
     const auto found = deadlines_.find(volume);
     if (found == deadlines_.end()) continue;
     is_kept = is_kept || !found->second;
@@ -40,6 +45,19 @@ Status LeaseFence::update(TaskId task) const {
   while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
     continue;  // it has forked, and ends at once
   return status == 0 ? Status() : Error{Errc::kIo, "cannot start the fence of a volume"};
+}
+
+bool LeaseFence::has_expired(TaskId task) const {
+  const os::FileHandle file(open(path_of(task).c_str(), O_RDONLY | O_CLOEXEC));
+  uint32_t deadline_s = 0;
+  return file && pread(file.get(), &deadline_s, sizeof deadline_s, 0) == sizeof deadline_s &&
+         os::steady_now().ns >= seconds(deadline_s).ns;
+}
+
+void LeaseFence::explain(TaskId task, ports::ContainerEvent& event) const {
+  auto* const exit = std::get_if<ports::ContainerExited>(&event);
+  if (exit != nullptr && exit->exit_code == 128 + SIGKILL && !exit->oom_killed)
+    exit->has_passed_deadline = has_expired(task);
 }
 
 void LeaseFence::release(TaskId task) const {

@@ -23,10 +23,13 @@ class LeaseFence {
   // Also replaces a process that was killed. Pre: the task has its directory. After an error, the
   // container must not run. Errors: kIo.
   Status update(TaskId task) const;
+  // Sets ContainerExited::has_passed_deadline if the event is an exit. Call this before release().
+  void explain(TaskId task, ports::ContainerEvent& event) const;
   // Ends the task's fence, if it has one.
   void release(TaskId task) const;
 
  private:
+  bool has_expired(TaskId task) const;
   std::string path_of(TaskId task) const { return TaskDirectory(options_, task).path() + "/lease"; }
 
   const RuntimeOptions& options_;

@@ -224,6 +224,9 @@ void MemberSupervisor::poll_host() {
   const BoardDescription board = member->pressure().with_disk_state(
       node_.host.description().board, member->node().agent().volumes());
   member->report([&](NodeDescription& own) { own.board = board; });
+  if (const bool is_low = member->pressure().is_volumes_disk_low();
+      is_low != member->node().agent().volumes().is_disk_low())
+    member->driver().handle(node::DiskRoomChanged{is_low});
   reconcile_lock();
   os::release_free_memory();  // here, because a timer of its own would wake the board again
   poll_timer_.after(kHostPollInterval);

@@ -5,6 +5,7 @@
 
 #include "core/base/ascii.h"
 #include "core/base/utf8.h"
+#include "core/model/volume.h"
 #include "core/wire/codec.h"
 
 namespace es::daemon {
@@ -77,11 +78,22 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     for (std::string* text : {&incident.task, &incident.reason})
       *text = shortened(*text, wire::kMaxReadingsErrorBytes);
   }
-  readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
+  readings.mirrors.resize(std::min(readings.mirrors.size(), 2 * kMaxVolumesPerNode));
   for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
   if (readings.history)
     readings.history->age_ns = std::clamp<int64_t>(readings.history->age_ns, 0, hours(24).ns);
   return readings;
+}
+
+// Each age is sent, and the texts as far as they fit. An error that does not fit is still in the log.
+void limit_mirror_texts(std::vector<wire::MirrorReadings>& mirrors) {
+  size_t bytes = 0;
+  for (wire::MirrorReadings& mirror : mirrors) {
+    constexpr size_t kEntryBytes = 32;
+    bytes += mirror.volume.size() + mirror.error.size() + (mirror.age_ns ? 0 : kEntryBytes);
+    if (bytes > wire::kMaxMirrorTextBytes) mirror = {mirror.id, {}, mirror.age_ns};
+  }
+  std::erase_if(mirrors, [](const auto& one) { return !one.age_ns && one.error.empty(); });
 }
 
 Error too_many_collections() { return over_limit("too many clients wait for readings; try again"); }
@@ -134,6 +146,7 @@ void ReadingsCollector::collect_history(NodeId node, Duration timeout,
 
 void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& request) {
   wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
+  limit_mirror_texts(reply.readings.mirrors);
   if (request.with_history && ports_.history) reply.readings.history = ports_.history();
   // After an error, the manager reports that this node did not answer.
   static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());

@@ -51,11 +51,13 @@ BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
     path = volumes_dir_ + ".mirrors/" + listed.mirrors.front().id.to_string() + "/mirror";
   board.disk_fault = probe_.poll(path);
   const auto is_old = [](const VolumeSummary& one) { return one.set_aside.has_value(); };
-  if (std::ranges::any_of(listed.volumes, is_old)) {
-    const auto disk = (has_volumes_disk() ? volumes_ : data_).readings();
-    board.lacks_room = disk && disk->space().room() != Room::kEnough;
-  }
+  if (std::ranges::any_of(listed.volumes, is_old)) board.lacks_room = is_volumes_disk_low();
   return board;
+}
+
+bool PressureMonitors::is_volumes_disk_low() const {
+  const auto disk = (has_volumes_disk() ? volumes_ : data_).readings();
+  return disk && disk->space().room() != Room::kEnough;
 }
 
 void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {

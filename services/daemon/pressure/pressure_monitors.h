@@ -25,6 +25,8 @@ class PressureMonitors {
   void poll_disks();
   // Call this after poll_disks(). Returns `board` with the state of the disk of the volumes.
   BoardDescription with_disk_state(BoardDescription board, const agent::NodeVolumes& volumes);
+  // Returns true if the room on the disk of the volumes was low at the last poll_disks().
+  bool is_volumes_disk_low() const;
   // Call this before the agent gets the event.
   void container_changed(TaskId task, const ports::ContainerEvent& event);
   void add_readings(wire::NodeReadings& readings);

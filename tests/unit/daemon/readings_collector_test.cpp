@@ -7,6 +7,9 @@
 #include <optional>
 
 #include "core/base/utf8.h"
+#include "core/identity/authorization.h"
+#include "core/model/volume.h"
+#include "core/wire/codec.h"
 
 namespace es::daemon {
 
@@ -99,6 +102,28 @@ TEST_CASE("a follower asks many nodes through the leader, and then the missing o
   CHECK((of_follower.size() == 2 && of_follower[1].first == nodes[1] && count == 0));
   follower.receive(nodes[1], wire::ReadingsReply{request, {}});
   CHECK(count == nodes.size());
+}
+
+TEST_CASE_FIXTURE(CollectorFixture, "the age of each mirror arrives, however long the names are") {
+  wire::NodeReadings own;
+  for (uint64_t i = 0; i < kMaxVolumesPerNode; ++i) {
+    own.mirrors.insert(own.mirrors.begin(), {{{i, 1}}, "db", {}, std::string(200, 'e')});
+    own.mirrors.push_back({{{~i, ~i}}, std::string(200, 'n'), hours(24 * 365).ns});
+  }
+  collect({kFirst}, hours(1));
+  ReadingsCollector holder(
+      {loop, [&](bool) { return own; },
+       [&](NodeId, const driver::Envelope& sent) {
+         const auto& answer = std::get<wire::ReadingsReply>(sent.content);
+         CHECK(wire::encoded_size(answer) <
+               identity::rule_of(identity::MessageKind::kReadingsReply)->max_bytes);
+         collector->receive(kFirst, answer);
+         return Status();
+       }});
+  holder.receive(kSecond, wire::ReadingsRequest{request});
+  REQUIRE(result);
+  const auto has_age = [](const wire::MirrorReadings& one) { return one.age_ns.has_value(); };
+  CHECK(std::ranges::count_if(result->value().at(kFirst).mirrors, has_age) == kMaxVolumesPerNode);
 }
 
 TEST_CASE_FIXTURE(CollectorFixture, "a silent node is left out after the timeout") {

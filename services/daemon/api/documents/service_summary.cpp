@@ -11,6 +11,7 @@
 #include "core/orchestrator/crash_loop.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/unseen_writers.h"
 #include "core/state/constraint.h"
 #include "core/state/dirty.h"
 #include "services/daemon/api/documents/room_advice.h"
@@ -42,6 +43,21 @@ bool supersedes(const Task& task, const Task* other) {
 
 using schema::ServiceOverview;
 
+// Returns the node that is down and may still run a predecessor of the task; null if there is none.
+state::Ref<Node> node_of_unseen_writer(const Task& task, const ClusterBackend& cluster) {
+  const state::Tables* const tables = cluster.tables();
+  if (tables == nullptr || task.desired_state != TaskState::kReady) return nullptr;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (cluster.liveness(id) != NodeState::kDown) continue;
+    for (const state::Ref<Task>& old : tables->tasks_of_node(id)) {
+      if (old->service_name == task.service_name && old->slot == task.slot && !is_wanted(*old) &&
+          orchestrator::may_write_unseen(*old, *node))
+        return node;
+    }
+  }
+  return nullptr;
+}
+
 // Returns the member that counts the slot, and the reason; null if there is nothing to say.
 std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> classify_slot(
     const SlotSummary& slot, const ClusterBackend& cluster) {
@@ -58,6 +74,12 @@ std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> clas
   if (!is_wanted(task)) return {nullptr, ""};
   if (status.state == TaskState::kPending && !status.err.empty())
     return {&ServiceOverview::pending, reason};
+  if (const auto node = node_of_unseen_writer(task, cluster))
+    return {&ServiceOverview::pending,
+            node->description.hostname +
+                " is down, and may still write to its shared storage; start its daemon, or if the "
+                "board is off for good, run `edgeswarm node rm --force " +
+                node->id.to_string() + "`"};
   if (!task.node_id.empty() && cluster.liveness(task.node_id) == NodeState::kDown) {
     const auto node = cluster.node_row(task.node_id);
     return {&ServiceOverview::stranded,
@@ -184,7 +206,7 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
     std::optional<schema::SlotCount>& counted = out.*member;
     if (!counted) {
       RoomAdvice room;
-      if (member == &ServiceOverview::pending)
+      if (member == &ServiceOverview::pending && slot.newest->status.state == TaskState::kPending)
         room = advice_for_pending(cluster, *slot.newest);
       else if (member == &ServiceOverview::crash_looping && slot.last_failed != nullptr)
         room = advice_for_killed(cluster, *slot.last_failed);
