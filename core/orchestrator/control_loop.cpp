@@ -49,6 +49,7 @@ struct ControlLoop::Impl {
   bool has_freed_room = false;  // A waiting successor may now fit in the place of its predecessor.
   bool above_high_water = false;
   uint64_t seen_liveness_changes = 0;
+  uint64_t seen_digest_changes = 0;
 
   explicit Impl(uint64_t seed) : prng(seed) {}
 
@@ -208,7 +209,10 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   round.down_times = &impl.orphans.down_times();
   if (!std::exchange(impl.started, true)) impl.restarts.restore(round);
   draft.each_change([&](const auto& altered) { impl.track(altered); });
-  if (impl.seen_liveness_changes != liveness.changes()) impl.volumes.mark_dirty();
+  const uint64_t passes = liveness.digest_changes() - impl.seen_digest_changes;
+  impl.seen_digest_changes = liveness.digest_changes();
+  if (passes != 0) impl.volumes.note_pass();
+  if (impl.seen_liveness_changes + passes != liveness.changes()) impl.volumes.mark_dirty();
   for (const NodeId id :
        liveness.changed_since(std::exchange(impl.seen_liveness_changes, liveness.changes())))
     impl.nodes.add(id);

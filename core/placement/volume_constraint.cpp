@@ -80,6 +80,24 @@ std::string backup_command(const Draft& draft, const VolumeCopy& copy, bool is_o
          cluster->backup->last_success->file + " " + joined_with({names.begin(), names.end()}, " ");
 }
 
+// Returns the arguments of `volume abandon` for the copy and the other volumes of its tasks that are lost
+// with it, because a task starts only when all of them are given up.
+std::string abandon_arguments(const Draft& draft, const VolumeCopy& copy, bool is_node_lost,
+                              bool names_node) {
+  std::set<std::string> names{copy.name};
+  for (const Ref<VolumeCopy>& other : draft.copies_on(copy.node_id)) {
+    if (other->state != CopyState::kBound ||
+        !(is_node_lost || (copy.is_missing() && other->is_missing())) ||
+        std::ranges::none_of(copy.claims, [&](const auto& one) { return other->has_claim(one); }))
+      continue;
+    names.insert(other->name);
+    names_node =
+        names_node || in_state(draft.copies_named(other->name), CopyState::kBound).size() > 1;
+  }
+  return joined_with({names.begin(), names.end()}, " ") +
+         (names_node ? " --node " + state::hostname_of(draft, copy) : "");
+}
+
 // Returns why `volume promote` would refuse the mirror, as the end of a reason; empty if it would not.
 std::string mirror_obstacle(const Draft& draft, const VolumeCopy& copy,
                             const VolumeMirror* mirror) {
@@ -99,10 +117,11 @@ PendingReason missing_reason(const Draft& draft, const VolumeCopy& copy) {
     return PendingReason::advising(text + "; to start with its mirror on " +
                                        state::hostname_of(draft, mirror->node_id) + ", run",
                                    "edgeswarm volume promote " + copy.name + " --from " + owner);
-  return PendingReason::advising(text +
-                                     "; `edgeswarm volume restore` gets it from a backup; to start "
-                                     "without its data, all of which is then lost, run",
-                                 "edgeswarm volume abandon " + copy.name + " --node " + owner);
+  return PendingReason::advising(
+      text +
+          "; `edgeswarm volume restore` gets it from a backup; to start "
+          "without its data, all of which is then lost, run",
+      "edgeswarm volume abandon " + abandon_arguments(draft, copy, false, true));
 }
 
 // Returns why the task must not open the copy with its image; empty if it may.
@@ -324,14 +343,12 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
                       : is_absent
                           ? " is missing on " + hostname + "; the task waits until its disk is back"
                           : " is on " + hostname + ", which " + fault);
-  const auto arguments = [&](const char* flag) {
-    return copy.name + (is_only_copy ? "" : flag + hostname);
-  };
   const std::string restore = backup_command(draft, copy, is_only_copy);
-  const std::string last_resort = abandon_advice(arguments(" --node "));
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
+  const std::string given_up = abandon_arguments(draft, copy, is_lost, !is_only_copy);
+  const std::string last_resort = abandon_advice(given_up);
   const std::string obstacle = is_lost || is_absent ? mirror_obstacle(draft, copy, mirror) : "";
   if (mirror != nullptr && (is_lost || is_absent) && obstacle.empty()) {
     return PendingReason::advising(
@@ -339,7 +356,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
                                  : ", of unknown age") +
             ", run",
-        "edgeswarm volume promote " + arguments(" --from "));
+        "edgeswarm volume promote " + copy.name + (is_only_copy ? "" : " --from " + hostname));
   }
   where += obstacle;
   const bool offers_backup = !restore.empty() && (is_lost || is_absent);
@@ -349,7 +366,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
                               last_resort;
   if (!draft.node(copy.node_id))
     return {where + "; " + abandon,
-            offers_backup ? restore : "edgeswarm volume abandon " + arguments(" --node ")};
+            offers_backup ? restore : "edgeswarm volume abandon " + given_up};
   const std::string inspect = "edgeswarm node inspect --pretty " + hostname;
   if (is_absent) return {where + "; " + abandon, "on " + hostname + ": lsblk"};
   if (copy.has_options && !is_lost) return {where + "; " + abandon, inspect};

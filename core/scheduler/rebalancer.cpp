@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/placement/filter.h"
+#include "core/placement/ranking.h"
 #include "core/scheduler/moves.h"
-#include "core/scheduler/ranking.h"
 #include "core/state/prefetch.h"
 
 namespace es::scheduler {
@@ -36,8 +36,8 @@ class MovePlanner {
         placement::first_failure(placement::request_for(draft_, task), node(*home)))
       return false;
     candidates_.remove(task);
-    const bool is_even =
-        spread_load(task, candidates_.all(), *home) <= spread_load(task, candidates_.all(), *from);
+    const bool is_even = placement::spread_load(task, candidates_.all(), *home) <=
+                         placement::spread_load(task, candidates_.all(), *from);
     candidates_.add(task);
     if (is_even) begin_move(service, task, task.home_node);
     return is_even;
@@ -71,8 +71,8 @@ class MovePlanner {
   }
 
   std::vector<int64_t> load(const Task& task, size_t index) const {
-    std::vector<int64_t> levels = spread_load(task, candidates_.all(), index);
-    const MemoryLoad memory = memory_load(task, node(index));
+    std::vector<int64_t> levels = placement::spread_load(task, candidates_.all(), index);
+    const placement::MemoryLoad memory = placement::memory_load(task, node(index));
     levels.insert(levels.end(), {memory.is_below_limit, memory.share_millionths});
     return levels;
   }
@@ -83,7 +83,7 @@ class MovePlanner {
     std::optional<size_t> best;
     candidates_.remove(task);
     std::vector<int64_t> lowest =
-        only_to.empty() ? load(task, from) : spread_load(task, candidates_.all(), from);
+        only_to.empty() ? load(task, from) : placement::spread_load(task, candidates_.all(), from);
     for (size_t i = 0; i < candidates_.all().size(); ++i) {
       if (!only_to.empty() && node(i).node->id != only_to) continue;
       if (is_less_reliable(i, from) || placement::first_failure(request, node(i))) continue;

@@ -7,9 +7,9 @@
 
 #include "core/model/dependency.h"
 #include "core/model/host_path.h"
+#include "core/placement/ranking.h"
 #include "core/scheduler/moves.h"
 #include "core/scheduler/node_filter.h"
-#include "core/scheduler/ranking.h"
 #include "core/state/reservations.h"
 
 namespace es::scheduler {
@@ -184,12 +184,12 @@ std::optional<size_t> RoomSearch::best_destination(const Request& request,
                                                    const std::vector<size_t>& others,
                                                    Effort effort) {
   const Task& task = request.task;
-  std::optional<std::tuple<std::vector<int64_t>, MemoryLoad, size_t>> best;
+  std::optional<std::tuple<std::vector<int64_t>, placement::MemoryLoad, size_t>> best;
   for (const size_t to : others) {
     if (!fits(request, to)) continue;
-    MemoryLoad load = memory_load(task, node(to));
+    placement::MemoryLoad load = placement::memory_load(task, node(to));
     if (effort != Effort::kSpread) load.share_millionths = node(to).room_for(task).memory_bytes;
-    auto rank = std::tuple(spread_load(task, candidates_.all(), to), load, to);
+    auto rank = std::tuple(placement::spread_load(task, candidates_.all(), to), load, to);
     if (!best || rank < *best) best = std::move(rank);
   }
   return best ? std::optional(std::get<2>(*best)) : std::nullopt;

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/placement/ranking.h"
 #include "core/placement/source_check.h"
-#include "core/scheduler/ranking.h"
 #include "core/state/affinity.h"
 #include "core/state/device_bindings.h"
 #include "core/state/prefetch.h"
@@ -106,9 +106,14 @@ void Round::sort_by_priority(std::vector<Waiting>& tasks,
 bool Round::place(const Task& task) {
   const std::vector<size_t> passing = filter_.filter_nodes(task).passing;
   if (passing.empty()) return false;
+  const auto failures = [&](NodeId node) {
+    const size_t count = failures_.count(task.service_id, task.spec_version, node, now_);
+    return count < kFailureThreshold ? 0 : count;
+  };
   Task assigned = task;
   assigned.node_id =
-      candidates_.all()[best_candidate(task, candidates_.all(), passing, failures_, now_)].node->id;
+      candidates_.all()[placement::best_candidate(task, candidates_.all(), passing, failures)]
+          .node->id;
   assigned.status = TaskStatus{
       .timestamp = wall_,
       .state = TaskState::kAssigned,

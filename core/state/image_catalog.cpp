@@ -111,8 +111,12 @@ std::vector<ImageCatalog::Use> ImageCatalog::uses() const {
 
 std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy& copy) {
   std::vector<std::string> images;
-  for (const auto& [id, service] : tables.rows<Service>()) {
-    if (std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0) continue;
+  Rows<Service> users;
+  for (const VolumeClaim& claim : copy.claims) {
+    if (const Ref<Service> service = tables.service_by_name(claim.service))
+      users[service->id] = service;
+  }
+  for (const auto& [id, service] : users) {
     for (std::string& image : images_of(service->spec.task->container)) {
       if (!ImagePin::parse(image).digest.empty()) images.push_back(std::move(image));
     }

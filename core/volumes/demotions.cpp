@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/state/volume_bindings.h"
+#include "core/volumes/mount_index.h"
 
 namespace es::volumes {
 namespace {
@@ -38,7 +39,8 @@ Ref<VolumeCopy> volume_to_mirror(const state::Draft& draft, const VolumeCopy& co
       continue;
     if (state::sound_copy_of(draft, *volume)) return nullptr;  // a pass would bring the damage
     const bool takes_mirror = volume->is_mirrored() && volume->mirrors.size() < kMaxMirrorsPerCopy;
-    return takes_mirror && MirrorCheck(draft, *volume).allows(*node) ? volume : nullptr;
+    const MirrorCheck check(draft, MountIndex(draft).services_of(*volume));
+    return takes_mirror && check.allows(*node) ? volume : nullptr;
   }
   return nullptr;
 }

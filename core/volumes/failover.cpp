@@ -90,7 +90,7 @@ std::string obstacle_in_group(const state::Round& round, const VolumeCopies& gro
 }
 
 // Returns why the failover cannot be armed; empty: it can.
-std::string obstacle_of(const state::Round& round, const VolumeCopies& group,
+std::string obstacle_of(const state::Round& round, Lookups& lookups, const VolumeCopies& group,
                         const VolumeMirror* mirror) {
   const Ref<VolumeCopy>& copy = group.front();
   const state::Draft& draft = round.draft;
@@ -102,7 +102,7 @@ std::string obstacle_of(const state::Round& round, const VolumeCopies& group,
   if (mirror == nullptr) return "it has no complete mirror";
   const Ref<Node> node = draft.node(mirror->node_id);
   std::string fault =
-      why_not_owner(draft, round.liveness, group, OwnerCheck(draft, round.liveness, group), *node);
+      why_not_owner(draft, round.liveness, group, lookups.owner_check(group), *node);
   for (const Ref<VolumeCopy>& one : group) {
     if (fault.empty() && !has_images(draft, *one, node->id))
       fault = "has not fetched the image of the service yet";
@@ -164,7 +164,7 @@ void record_leases(state::Draft& draft, NodeId node, const std::vector<LeaseRepo
   }
 }
 
-bool reconcile_failover(state::Round& round, const Ref<VolumeCopy>& known) {
+bool reconcile_failover(state::Round& round, Lookups& lookups, const Ref<VolumeCopy>& known) {
   const bool is_wanted = known->wants_failover();
   if (!is_wanted && known->failover.mirror.empty() && known->failover.obstacle.empty())
     return false;
@@ -183,8 +183,8 @@ bool reconcile_failover(state::Round& round, const Ref<VolumeCopy>& known) {
       !(round.liveness.of(mirror->node_id) == NodeState::kReady &&
         round.liveness.has_inventory(mirror->node_id)))
     return false;
-  const VolumeCopies group = mounted_together(round.draft, known);
-  const std::string obstacle = is_wanted ? obstacle_of(round, group, mirror) : "";
+  const VolumeCopies group = lookups.group_of(known);
+  const std::string obstacle = is_wanted ? obstacle_of(round, lookups, group, mirror) : "";
   const VolumeMirrorId usable = is_wanted && obstacle.empty() ? mirror->id : VolumeMirrorId();
   VolumeCopy copy = *known;
   const auto is_overdue = [&](const Ref<VolumeCopy>& one) {
@@ -197,12 +197,16 @@ bool reconcile_failover(state::Round& round, const Ref<VolumeCopy>& known) {
           PastFailover{set_aside_name(*one), one->hostname, *one->failover.lost_span, copy.fault});
     return true;
   }
-  // To disarm only frees the owner. While that is away, the mirror's node may yet return.
-  if (round.liveness.of(copy.node_id) != NodeState::kReady ||
-      std::ranges::any_of(
-          group, [](const auto& one) { return one->is_absent() && one->wants_failover(); }))
+  // To disarm only frees the owner. While that is away, the mirror's node may yet return, so only the
+  // obstacle is recorded.
+  const bool is_owner_away =
+      is_node_lost(round, copy.node_id) || std::ranges::any_of(group, [](const auto& one) {
+        return one->is_absent() && one->wants_failover();
+      });
+  if (is_owner_away ? copy.failover.mirror.empty()
+                    : round.liveness.of(copy.node_id) != NodeState::kReady)
     return false;
-  if (usable != copy.failover.mirror) start_epoch(copy.failover, usable);
+  if (!is_owner_away && usable != copy.failover.mirror) start_epoch(copy.failover, usable);
   copy.failover.obstacle = obstacle;
   if (copy != *known) round.draft.put(std::move(copy));
   return false;

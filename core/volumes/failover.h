@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/state/round.h"
+#include "core/volumes/lookups.h"
 
 namespace es::volumes {
 
@@ -12,6 +13,6 @@ namespace es::volumes {
 void record_leases(state::Draft& draft, NodeId node, const std::vector<LeaseReport>& reports);
 
 // Returns true if it has promoted the mirror.
-bool reconcile_failover(state::Round& round, const state::Ref<VolumeCopy>& known);
+bool reconcile_failover(state::Round& round, Lookups& lookups, const state::Ref<VolumeCopy>& known);
 
 }  // namespace es::volumes

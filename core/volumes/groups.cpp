@@ -42,18 +42,67 @@ bool is_turned_off(const state::Draft& draft, const VolumeCopies& group, const c
   return false;
 }
 
+// Returns the labels with which the service asks for a mirror of the copy: its own, and its mounts'.
+std::vector<const Labels*> labels_for(const ServiceSpec& spec, const VolumeCopy& copy) {
+  std::vector<const Labels*> found;
+  if (std::ranges::contains(copy.claims, spec.name, &VolumeClaim::service))
+    found.push_back(&spec.labels);
+  for (const Mount& mount : spec.task->container.mounts) {
+    if (mount.is_volume() && mount.source == copy.name) found.push_back(&mount.volume.labels);
+  }
+  return found;
+}
+
+// Returns the shortest time that the labels ask for; 0 if none does, or if one says "off".
+Duration wanted_time(const std::vector<const Labels*>& all, const char* label,
+                     Duration MirrorSettings::* time) {
+  Duration shortest;
+  for (const Labels* labels : all) {
+    if (label_value(*labels, label) == "off") return {};
+    const Duration own = mirror_settings_of(*labels).value_or(MirrorSettings()).*time;
+    if (own.ns > 0 && (shortest.ns == 0 || own < shortest)) shortest = own;
+  }
+  return shortest;
+}
+
 }  // namespace
 
-void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
-  // The unwritten files of a project, where its task has run before, would keep a mirror away.
-  for (const state::Ref<VolumeCopy>& known : draft.copies_named(copy->name)) {
+void turn_on_wanted_mirrors(state::Draft& draft, const std::vector<ServiceSpec>& specs) {
+  for (const state::Ref<VolumeCopy>& known : draft.all<VolumeCopy>()) {
+    if (known->state != CopyState::kBound || known->has_options || !known->mirror) continue;
+    std::vector<const Labels*> all;
+    bool has_service = false;
+    for (const ServiceSpec& spec : specs) {
+      const std::vector<const Labels*> own = labels_for(spec, *known);
+      has_service = has_service || (!own.empty() && draft.service_by_name(spec.name));
+      all.insert(all.end(), own.begin(), own.end());
+    }
+    VolumeCopy copy = *known;
+    for (const auto& [label, time] : kMirrorTimes) {
+      const Duration wanted = wanted_time(all, label, time);
+      if (wanted.ns > 0 && (!has_service || (*copy.mirror.*time).ns == 0))
+        *copy.mirror.*time = wanted;
+    }
+    const bool names_age =
+        std::ranges::any_of(all, [](const Labels* one) { return one->contains(kMirrorLabel); });
+    if (!copy.is_mirrored() && !names_age &&
+        wanted_time(all, kFailoverLabel, &MirrorSettings::failover_delay).ns > 0)
+      copy.mirror->max_age = kDefaultMirrorAge;
+    if (copy != *known) draft.put(std::move(copy));
+  }
+}
+
+void clear_way_for_mirror(state::Draft& draft, const VolumeCopy& copy) {
+  for (const state::Ref<VolumeCopy>& known : draft.copies_named(copy.name)) {
     if (known->state != CopyState::kExempt || known->has_options) continue;
     VolumeCopy unused = *known;
-    const bool is_in_the_way = copy->is_mirrored() && state::tasks_using(draft, unused).empty();
+    const bool is_in_the_way = copy.is_mirrored() && state::tasks_using(draft, unused).empty();
     unused.discard_reason = is_in_the_way ? DiscardReason::kUnwrittenFiles : DiscardReason::kNone;
     if (unused != *known) draft.put(std::move(unused));
   }
-  const VolumeCopies group = mounted_together(draft, copy);
+}
+
+void reconcile_group(state::Draft& draft, const VolumeCopies& group) {
   const std::optional<MirrorSettings> wanted = settings_of_services(draft, group);
   std::vector<VolumeCopy> members;
   std::set<std::string> mirrored;

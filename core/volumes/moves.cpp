@@ -5,24 +5,12 @@
 
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/mount_index.h"
 
 namespace es::volumes {
 namespace {
 
 using state::Ref;
-
-// The tasks of a job claim no volumes, but its next run needs all of them on one node.
-bool job_mounts_both(const state::Draft& draft, const std::string& first,
-                     const std::string& second) {
-  return std::ranges::any_of(draft.services(), [&](const Ref<Service>& service) {
-    const auto mounts = [&](const std::string& name) {
-      return std::ranges::any_of(service->spec.task->container.mounts, [&](const Mount& one) {
-        return one.is_volume() && one.source == name;
-      });
-    };
-    return service->spec.mode.replicated_job && mounts(first) && mounts(second);
-  });
-}
 
 // Prefers a node that has most of the data already, and then the one whose memory is least full.
 Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
@@ -48,20 +36,7 @@ Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liv
 }  // namespace
 
 VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& copy) {
-  VolumeCopies group{copy};
-  const VolumeCopies others = draft.copies_on(copy->node_id);
-  for (size_t i = 0; i < group.size() && group.size() <= kMaxVolumesPerPass; ++i) {
-    const std::vector<VolumeClaim> claims = live_claims(draft, {group[i]});
-    for (const Ref<VolumeCopy>& other : others) {
-      if (other->state == CopyState::kBound &&
-          std::ranges::none_of(group, [&](const auto& one) { return one->id == other->id; }) &&
-          (std::ranges::any_of(claims,
-                               [&](const auto& claim) { return other->has_claim(claim); }) ||
-           (!other->has_options && job_mounts_both(draft, group[i]->name, other->name))))
-        group.push_back(other);
-    }
-  }
-  return group;
+  return MountIndex(draft).group_of(copy);
 }
 
 bool fits_one_pass(const VolumeCopies& group) {
@@ -182,10 +157,11 @@ void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id
                  const std::map<NodeId, uint32_t>& failures) {
   const Ref<Node> node = draft.node(id);
   if (!node || node->spec.availability != NodeAvailability::kDrain) return;
+  MountIndex mounts(draft);
   for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
     const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
     if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;
-    const VolumeCopies copies = mounted_together(draft, copy);
+    const VolumeCopies copies = mounts.group_of(copy);
     if (!check_movable(draft, liveness, copies).ok()) continue;
     if (const Ref<Node> to = choose_new_owner(draft, liveness, copies, failures))
       start_move(draft, copies, to->id, true, prng);

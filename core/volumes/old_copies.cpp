@@ -4,6 +4,7 @@
 #include <map>
 
 #include "core/state/volume_bindings.h"
+#include "core/volumes/moves.h"
 #include "core/volumes/owner_check.h"
 
 namespace es::volumes {
@@ -75,7 +76,59 @@ DiscardReason reason_to_discard(const state::Draft& draft, const VolumeCopy& cop
   return has_older && has_newer ? kDiskIsLow : kNone;
 }
 
+// The volumes of a removed service belong together, too, because the next deploy mounts them again.
+std::set<std::string> volumes_mounted_with(const state::Draft& draft, const std::string& name) {
+  std::set<std::string> names;
+  for (const Ref<VolumeCopy>& volume : draft.copies_named(name)) {
+    if (volume->state != CopyState::kBound) continue;
+    for (const Ref<VolumeCopy>& other : mounted_together(draft, volume)) names.insert(other->name);
+    for (const Ref<VolumeCopy>& other : draft.copies_on(volume->node_id)) {
+      if (std::ranges::any_of(volume->claims,
+                              [&](const auto& one) { return other->has_claim(one); }))
+        names.insert(other->name);
+    }
+  }
+  return names;
+}
+
+// Returns the old copy of volume `name` that came to be like `copy`, and the closest to it in the log.
+// `olds` are those of the copy's node.
+const VolumeCopy* counterpart_of(const VolumeCopy& copy, const std::string& name,
+                                 const VolumeCopies& olds) {
+  const auto distance = [&](const VolumeCopy& other) {
+    const auto [first, last] = std::minmax(copy.meta.created_index, other.meta.created_index);
+    return last - first;
+  };
+  const VolumeCopy* closest = nullptr;
+  for (const Ref<VolumeCopy>& other : olds) {
+    const SetAside& why = *other->set_aside;
+    if (why.original_name == name && why.reason == copy.set_aside->reason &&
+        why.verdict.has_value() == copy.set_aside->verdict.has_value() &&
+        other->promotion_number == copy.promotion_number &&
+        (closest == nullptr || distance(*other) < distance(*closest)))
+      closest = other.get();
+  }
+  return closest;
+}
+
 }  // namespace
+
+Labels set_aside_together(const state::Draft& draft, const VolumeCopy& copy) {
+  const std::string& own = copy.set_aside->original_name;
+  VolumeCopies olds = draft.copies_on(copy.node_id);
+  std::erase_if(olds, [](const auto& one) {
+    return !one->is_old_copy() || one->is_discarded() ||
+           one->set_aside->original_name.starts_with('/');
+  });
+  Labels found;
+  for (const std::string& name : volumes_mounted_with(draft, own)) {
+    const VolumeCopy* const other = counterpart_of(copy, name, olds);
+    const VolumeCopy* const back = other != nullptr ? counterpart_of(*other, own, olds) : nullptr;
+    if (name != own && back != nullptr && back->id == copy.id) found[name] = other->name;
+  }
+  if (!found.empty()) found[own] = copy.name;
+  return found;
+}
 
 uint64_t next_promotion_number(const state::Tables& tables) {
   uint64_t highest = 0;

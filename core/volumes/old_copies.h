@@ -19,4 +19,8 @@ bool needs_room(const state::Draft& draft, const VolumeMirror& mirror);
 // Discards the old copies on the node that give way to a mirror or to an almost full disk.
 void discard_old_copies(state::Draft& draft, const Node& node);
 
+// Returns the old copies that one event has left of the volumes that are mounted together, by the names
+// of these volumes. It is empty if `copy` is the only one. Pre: `copy` is an old copy.
+Labels set_aside_together(const state::Draft& draft, const VolumeCopy& copy);
+
 }  // namespace es::volumes

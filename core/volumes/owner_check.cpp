@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/placement/ranking.h"
 #include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/new_task.h"
@@ -58,29 +59,39 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
   return claims;
 }
 
-OwnerCheck::OwnerCheck(const state::Draft& draft, const state::Liveness& liveness,
-                       const VolumeCopies& copies)
-    : draft_(draft),
-      liveness_(liveness),
-      candidates_(draft, liveness),
-      claims_(live_claims(draft, copies)) {
+OwnerCheck::OwnerCheck(std::shared_ptr<PossibleOwners> nodes, const VolumeCopies& copies)
+    : nodes_(std::move(nodes)), claims_(live_claims(nodes_->draft(), copies)) {
+  const state::Draft& draft = nodes_->draft();
   for (const VolumeClaim& claim : claims_)
     requests_.push_back(
-        placement::request_for(draft, tasks_.emplace_back(next_task_of(draft, claim))));
+        placement::request_without_volumes(draft, tasks_.emplace_back(next_task_of(draft, claim))));
+}
+
+NodeId OwnerCheck::best_of(const std::vector<NodeId>& nodes) const {
+  const placement::Candidates& candidates = nodes_->candidates();
+  std::vector<size_t> indexes;
+  indexes.reserve(nodes.size());
+  for (const NodeId node : nodes) indexes.push_back(*candidates.index_of(node));
+  const auto largest = std::ranges::max_element(
+      tasks_, {}, [](const Task& one) { return state::expected_memory_bytes(*one.spec); });
+  const size_t best =
+      placement::best_candidate(largest == tasks_.end() ? Task() : *largest, candidates.all(),
+                                indexes, [](NodeId) { return size_t{0}; });
+  return candidates.all()[best].node->id;
 }
 
 std::string OwnerCheck::why_ineligible(NodeId node) const {
-  const auto index = candidates_.index_of(node);
+  const auto index = nodes_->candidates().index_of(node);
   if (!index) return "runs no tasks";
-  placement::Candidate candidate = candidates_.all()[*index];
+  placement::Candidate candidate = nodes_->candidates().all()[*index];
   // A volume without a task also belongs on a node that takes new tasks.
   if (!candidate.is_available()) return placement::why_unavailable(candidate);
-  add_expected_tasks(candidate);
+  nodes_->add_expected_tasks(candidate, claims_);
   for (const placement::Request& request : requests_) {
     if (const auto failed = try_to_place(request, candidate))
       return placement::why_ineligible(*failed, request, candidate);
     for (const BindSource& source : bind_sources(*request.task.spec)) {
-      const HostPath* const found = find_path(liveness_.paths_of(node), source.path);
+      const HostPath* const found = find_path(nodes_->liveness().paths_of(node), source.path);
       if (!source.is_written && found != nullptr && found->kind == HostPathKind::kMissing &&
           !found->lacks_disk)
         return "lacks " + source.path + " for service " + request.task.service_name;
@@ -89,44 +100,43 @@ std::string OwnerCheck::why_ineligible(NodeId node) const {
   return {};
 }
 
-// Other tasks may have yet to follow their volumes to the node: during or just after a move, a
-// promotion or a restore. They come first. The present tasks of the checked slots do not count,
-// because their successors replace them.
-void OwnerCheck::add_expected_tasks(placement::Candidate& candidate) const {
-  const NodeId node = candidate.node->id;
+const PossibleOwners::Slots& PossibleOwners::slots_on(NodeId node) {
+  const auto [known, is_new] = slots_.try_emplace(node);
+  Slots& slots = known->second;
+  if (!is_new) return slots;
   VolumeCopies expected = draft_.all<VolumeCopy>();
   std::erase_if(expected, [&](const auto& one) {
     return (one->move ? one->move->to : one->node_id) != node;
   });
-  std::vector<VolumeClaim> waiting = live_claims(draft_, expected);
+  slots.waiting = live_claims(draft_, expected);
   for (const state::Ref<Task>& task : draft_.tasks_of_node(node)) {
-    const VolumeClaim slot{task->service_name, task->slot};
-    if (std::ranges::count(claims_, slot) > 0) candidate.drafted.remove(*task);
-    if (state::holds_reservation(*task)) std::erase(waiting, slot);
+    slots.tasks.emplace(std::pair(task->service_name, task->slot), task);
+    if (state::holds_reservation(*task))
+      std::erase(slots.waiting, VolumeClaim{task->service_name, task->slot});
   }
-  for (const VolumeClaim& claim : waiting) {
-    if (std::ranges::count(claims_, claim) > 0) continue;
-    const Task task = next_task_of(draft_, claim);
-    try_to_place(placement::request_for(draft_, task), candidate);
-  }
+  return slots;
 }
 
-MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy)
-    : managers_(draft.managers()) {
-  const auto mounts_it = [&](const Mount& one) {
-    return one.is_volume() && one.source == copy.name;
-  };
-  for (const state::Ref<Service>& service : draft.services()) {
-    const TaskSpec& spec = *service->spec.task;
-    if (std::ranges::none_of(spec.container.mounts, mounts_it) &&
-        std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0)
-      continue;
-    placements_.push_back(spec.placement);
+// Other tasks may have yet to follow their volumes to the node: during or just after a move, a
+// promotion or a restore. They come first. The present tasks of the checked slots do not count,
+// because their successors replace them.
+void PossibleOwners::add_expected_tasks(placement::Candidate& candidate,
+                                        const std::vector<VolumeClaim>& checked) {
+  const Slots& slots = slots_on(candidate.node->id);
+  for (const VolumeClaim& claim : checked) {
+    for (auto [one, end] = slots.tasks.equal_range({claim.service, claim.slot}); one != end; ++one)
+      candidate.drafted.remove(*one->second);
+  }
+  for (const VolumeClaim& claim : slots.waiting) {
+    if (std::ranges::count(checked, claim) > 0) continue;
+    const Task task = next_task_of(draft_, claim);
+    try_to_place(placement::request_without_volumes(draft_, task), candidate);
   }
 }
 
 bool MirrorCheck::allows(const Node& node) const {
-  return std::ranges::all_of(placements_, [&](const Placement& one) {
+  return std::ranges::all_of(services_, [&](const state::Ref<Service>& service) {
+    const Placement& one = service->spec.task->placement;
     return state::may_hold_bytes(one.constraints, node, managers_) &&
            placement::suits_platform(one, node);
   });

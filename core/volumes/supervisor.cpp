@@ -1,7 +1,6 @@
 #include "core/volumes/supervisor.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "core/state/image_catalog.h"
@@ -9,6 +8,7 @@
 #include "core/volumes/demotions.h"
 #include "core/volumes/failover.h"
 #include "core/volumes/groups.h"
+#include "core/volumes/mirror_nodes.h"
 #include "core/volumes/old_copies.h"
 #include "core/volumes/rivals.h"
 
@@ -22,148 +22,6 @@ bool needs_supervision(const VolumeCopy& copy) {
          (copy.is_mirrored() || !copy.mirrors.empty() || copy.wants_failover() ||
           copy.service_mirror || !copy.replacement.empty() || !copy.failover.mirror.empty() ||
           !copy.failover.obstacle.empty());
-}
-
-// The mirrors of a group follow those of its first volume, as far as they can. Returns true if that
-// leads the copy's mirror to another node than this.
-bool belongs_elsewhere(const state::Round& round, const VolumeCopy& copy, NodeId node) {
-  const Ref<VolumeCopy> first = state::copy_on(round.draft, copy.group, copy.node_id);
-  if (!first || first->id == copy.id || first->mirror_on(node) != nullptr) return false;
-  return std::ranges::any_of(first->mirrors, [&](const VolumeMirror& one) {
-    const Ref<Node> other = round.draft.node(one.node_id);
-    return other && !one.is_discarded && MirrorCheck(round.draft, copy).allows(*other) &&
-           why_not_mirror(round.draft, round.liveness, copy, *other).empty();
-  });
-}
-
-// A failover needs its mirror on a node that could run the volume's tasks. Returns true if this node
-// could not, but another one could.
-bool disarms_failover(const state::Round& round, const VolumeCopy& copy, NodeId node) {
-  if (!copy.wants_failover() || copy.state != CopyState::kBound || copy.move ||
-      copy.failover.state == FailoverState::kArmed || round.liveness.of(node) != NodeState::kReady)
-    return false;
-  const VolumeCopies group = mounted_together(round.draft, round.draft.find<VolumeCopy>(copy.id));
-  const OwnerCheck owners(round.draft, round.liveness, group);
-  const auto could_own = [&](const Ref<Node>& one) {
-    return MirrorCheck(round.draft, copy).allows(*one) &&
-           why_not_owner(round.draft, round.liveness, group, owners, *one).empty();
-  };
-  return !could_own(round.draft.node(node)) && std::ranges::any_of(round.draft.nodes(), could_own);
-}
-
-// Returns false if the mirror needs a replacement.
-bool is_useful(state::Round& round, const VolumeCopy& copy, const VolumeMirror& mirror) {
-  const Ref<Node> node = round.draft.node(mirror.node_id);
-  const Ref<VolumeCopy> other = state::copy_on(round.draft, copy.name, mirror.node_id);
-  if (mirror.is_discarded || mirror.has_disk_fault || belongs_elsewhere(round, copy, node->id) ||
-      node->spec.availability == NodeAvailability::kDrain ||
-      (other && other->state != CopyState::kAbandoned) || disarms_failover(round, copy, node->id))
-    return false;
-  if (round.liveness.of(node->id) != NodeState::kDown) return true;
-  const Instant deadline = round.down_since(node->id) + kMirrorReplaceDelay;
-  if (round.now >= deadline || !mirror.is_complete) return false;
-  round.wake_at(deadline);
-  return true;
-}
-
-// A new copy has whatever the owner's card returns, so the old mirror is compared before it gives way.
-bool awaits_comparison(const state::Round& round, const VolumeCopy& copy, const VolumeMirror& one) {
-  return copy.is_mirrored() && one.is_complete && !one.is_discarded && !one.is_failing &&
-         !one.has_disk_fault && !is_node_lost(round, one.node_id) &&
-         one.findings.comparison < copy.mirror->requested_comparisons;
-}
-
-// Prefers a node that could run the volume's tasks, and then the one with the fewest mirrors.
-Ref<Node> choose_mirror_node(const state::Round& round, const Ref<VolumeCopy>& copy) {
-  // After a promotion, volumes that are mounted together must be on one node again.
-  const VolumeCopies group = mounted_together(round.draft, copy);
-  const OwnerCheck owners(round.draft, round.liveness, group);
-  const MirrorCheck mirrors(round.draft, *copy);
-  const auto rank = [&](const Node& node) {
-    return std::tuple(
-        std::ranges::none_of(group, [&](const auto& one) { return one->mirror_on(node.id); }),
-        !why_not_owner(round.draft, round.liveness, group, owners, node).empty(),
-        node.description.board.is_impaired() ||
-            (copy->failed_over && copy->failed_over->hostname == node.description.hostname),
-        round.draft.base().copies_mirrored_on(node.id).size(), node.meta.created_index);
-  };
-  Ref<Node> best;
-  for (const Ref<Node>& node : round.draft.nodes()) {
-    if (why_not_mirror(round.draft, round.liveness, *copy, *node).empty() &&
-        copy->mirror_on(node->id) == nullptr && mirrors.allows(*node) &&
-        !belongs_elsewhere(round, *copy, node->id) && (!best || rank(*node) < rank(*best)))
-      best = node;
-  }
-  return best;
-}
-
-// A complete mirror is discarded only if another complete one is left, or none is wanted.
-void place_mirrors(state::Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy) {
-  const bool is_wanted =
-      copy.is_mirrored() && !copy.has_options && copy.state != CopyState::kExempt;
-  const MirrorCheck allowed(round.draft, copy);
-  const auto is_target = [&](const VolumeMirror& one) {
-    return copy.move && copy.move->to == one.node_id;
-  };
-  VolumeMirror best;
-  for (VolumeMirror& mirror : copy.mirrors) {
-    if (!is_target(mirror) && !allowed.allows(*round.draft.node(mirror.node_id)))
-      mirror.is_discarded = true;
-    if (is_wanted && is_useful(round, copy, mirror) && !mirror.is_failing &&
-        (best.id.empty() || (mirror.is_complete && !best.is_complete)))
-      best = mirror;
-  }
-  // The copy of a former owner is complete, but may be weeks old until its first pass.
-  const bool is_replaced = best.is_complete && round.liveness.mirror_time(best.node_id, best.id);
-  // A failing one stays until then, too, so that its node is not chosen again.
-  size_t failing = 0;
-  for (VolumeMirror& mirror : copy.mirrors) {
-    const bool is_failing = mirror.is_failing && is_useful(round, copy, mirror);
-    const bool is_kept = mirror.id == best.id || is_target(mirror) ||
-                         awaits_comparison(round, copy, mirror) ||
-                         (is_wanted && (mirror.is_complete || is_failing) && !is_replaced);
-    mirror.is_discarded = mirror.is_discarded || !is_kept;
-    failing += is_failing;
-  }
-  if (!is_wanted || !best.id.empty() || failing + 1 >= kMaxMirrorsPerCopy) return;
-  if (const Ref<Node> node = choose_mirror_node(round, known))
-    add_mirror(copy, node->id, round.prng);
-}
-
-void reconcile_mirrors(state::Round& round, const Ref<VolumeCopy>& known) {
-  VolumeCopy copy = *known;
-  std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
-  if (!copy.replacement.empty() && !state::copy_on(round.draft, copy.replacement, copy.node_id)) {
-    copy.replacement.clear();
-    copy.sound_copies.clear();
-    if (copy.mirror) ++copy.mirror->requested_passes;
-  }
-  if (is_node_lost(round, copy.node_id) || copy.is_absent()) {
-    for (VolumeMirror& mirror : copy.mirrors) {
-      const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
-      if (!time) continue;
-      // An owner that shuts down counts as lost before its last pass.
-      const Ref<Node> owner = round.draft.node(copy.node_id);
-      const Duration age = round.now - *time;
-      if (std::string digest = round.liveness.mirror_digest(mirror.node_id, mirror.id);
-          !digest.empty())
-        mirror.digest_at_loss = std::move(digest);
-      if (!mirror.age_at_loss ||
-          (owner && owner->is_shut_down && age + seconds(1) < *mirror.age_at_loss))
-        mirror.age_at_loss = age;
-    }
-  } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists() &&
-             round.liveness.has_inventory(copy.node_id)) {
-    for (VolumeMirror& mirror : copy.mirrors) {
-      mirror.age_at_loss.reset();
-      mirror.digest_at_loss.clear();
-      mirror.lineage = {};
-      const BoardDescription& board = round.draft.node(mirror.node_id)->description.board;
-      mirror.has_disk_fault = board.disk_fault != DiskFault::kNone;
-    }
-    place_mirrors(round, known, copy);
-  }
-  if (copy != *known) round.draft.put(std::move(copy));
 }
 
 // Returns why the move cannot go on; empty: it can. It waits for an owner that is down.
@@ -293,8 +151,18 @@ std::set<NodeId> VolumeSupervisor::run(state::Round& round) {
     advance_drain(round, *node);
     discard_old_copies(round.draft, *node);
   }
+  reconcile_copies(round, affected);
+  deadline_ = round.wake;
+  return affected;
+}
+
+void VolumeSupervisor::reconcile_copies(state::Round& round, std::set<NodeId>& affected) {
+  Lookups lookups(round);
+  std::set<VolumeCopyId> grouped;
+  has_lost_owner_ = false;
   for (const VolumeCopyId id : std::set(watched_)) {
-    const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
+    const auto current = [&] { return round.draft.find<VolumeCopy>(id); };
+    const Ref<VolumeCopy> copy = current();
     if (copy && copy->demotion) {
       reconcile_demotion(round.draft, *copy);
       continue;
@@ -304,13 +172,21 @@ std::set<NodeId> VolumeSupervisor::run(state::Round& round) {
       if (!copy || !copy->is_provisional) watched_.erase(id);
       continue;
     }
-    if (copy->state == CopyState::kBound)
-      reconcile_group(round.draft, round.draft.find<VolumeCopy>(id));
-    reconcile_mirrors(round, round.draft.find<VolumeCopy>(id));
-    if (reconcile_failover(round, round.draft.find<VolumeCopy>(id))) affected.insert(copy->node_id);
+    has_lost_owner_ = has_lost_owner_ || is_node_lost(round, copy->node_id) || copy->is_absent();
+    if (copy->state == CopyState::kBound) clear_way_for_mirror(round.draft, *copy);
+    if (copy->state == CopyState::kBound && !grouped.contains(id)) {
+      const VolumeCopies group = lookups.group_of(current());
+      for (const Ref<VolumeCopy>& member : group) grouped.insert(member->id);
+      reconcile_group(round.draft, group);
+    }
+    reconcile_mirrors(round, lookups, current());
+    if (reconcile_failover(round, lookups, current())) {
+      affected.insert(copy->node_id);
+      lookups.forget_all();
+    } else if (!copy->failover.mirror.empty() || !current()->failover.mirror.empty()) {
+      if (current() != copy) lookups.forget_owners();
+    }
   }
-  deadline_ = round.wake;
-  return affected;
 }
 
 }  // namespace es::volumes

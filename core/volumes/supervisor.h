@@ -12,8 +12,6 @@
 
 namespace es::volumes {
 
-// A new mirror is a full copy, which wears a card. So this must be far above a reboot.
-constexpr Duration kMirrorReplaceDelay = minutes(10);
 // A move that has caught up waits at most this long until its target has the images of its tasks.
 constexpr Duration kMoveImageTimeout = minutes(10);
 
@@ -22,6 +20,8 @@ class VolumeSupervisor {
   // Call these for changes of the tables and of the draft.
   void track(const VolumeCopy& copy);
   void mark_dirty() { is_dirty_ = true; }
+  // A mirror has got a pass with changes. That matters only if its owner is lost.
+  void note_pass() { is_dirty_ = is_dirty_ || has_lost_owner_; }
 
   // Returns the nodes whose tasks a move has begun or ceased to affect. Does nothing unless
   // something has changed, or next_deadline() has passed.
@@ -31,6 +31,7 @@ class VolumeSupervisor {
  private:
   void advance_move(state::Round& round, const VolumeCopies& copies);
   bool may_stop_tasks(state::Round& round, const VolumeCopies& copies);
+  void reconcile_copies(state::Round& round, std::set<NodeId>& affected);
   void advance_drain(state::Round& round, const Node& node);
 
   // The moves that have failed since a node was drained.
@@ -45,6 +46,7 @@ class VolumeSupervisor {
   std::map<VolumeMoveId, Instant> caught_up_at_;
   std::map<NodeId, DrainRetries> retries_;  // by drained node
   bool is_dirty_ = false;
+  bool has_lost_owner_ = false;  // as of the last run
   Instant deadline_ = kNever;
 };
 

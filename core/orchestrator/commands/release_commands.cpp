@@ -23,6 +23,7 @@
 #include "core/state/bounds.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/groups.h"
 #include "core/wire/codec.h"
 
 namespace es::orchestrator {
@@ -348,6 +349,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
       set_data_rule(draft, requested, i);
       set_awaited_pin(draft, requested, i);
     }
+    if (requested.restored_number == 0) volumes::turn_on_wanted_mirrors(draft, requested.services);
   }
   for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);

@@ -192,6 +192,7 @@ class Restorer {
   bool has_waited_ = false;
   bool is_incomplete_ = false;
   std::vector<std::string> survivors_;  // the volumes of the current group that a board still has
+  std::string imported_beside_;  // These are the pairs of `volume restore` for the present part.
   // Those that a board has in an older state than the backup, by its ID. They are replaced together.
   std::map<std::string, std::vector<RestoreSource>> outdated_;
 };
@@ -289,13 +290,11 @@ Status Restorer::import_beside(const ListedVolume& volume, const std::string& re
   if (has_finished_) return {};
   const std::string name = volume.other_name(".restored-");
   const Status imported = import_volume(volume, name, "");
-  const std::string advice =
-      volume.saved.is_bind ? ""
-                           : " To use the backup's, run `edgeswarm volume restore --from-volume " +
-                                 name + " " + volume.saved.name + "`.";
-  if (imported.ok() || imported.error().code == Errc::kConflict)
+  const bool is_there = imported.ok() || imported.error().code == Errc::kConflict;
+  if (is_there && !volume.saved.is_bind) imported_beside_ += " " + name + " " + volume.saved.name;
+  if (is_there)
     say("The backup's copy of " + volume.title() + " is on this node as volume " + name + ": " +
-        reason + "." + advice);
+        reason + ".");
   else
     warn("cannot import " + volume.title() + " (" + imported.error().message +
          "), and it is not needed: " + reason + "; `edgeswarm backup extract` gets it");
@@ -491,6 +490,9 @@ Status Restorer::restore_part(const ListedPart& listed) {
     const ListedVolume volume{listed, saved};
     ES_CHECK(check_restored(volume.title(), restore_volume(volume)));
   }
+  if (!imported_beside_.empty())
+    say("To use the backup's, run `edgeswarm volume restore --from-volume" +
+        std::exchange(imported_beside_, {}) + "`.");
   for (const auto& [node, sources] : std::exchange(outdated_, {}))
     ES_CHECK(check_restored(listed.part.title(), begin_replacements(endpoint_, sources, node)));
   if (!has_finished_ && !survivors_.empty() &&

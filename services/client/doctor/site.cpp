@@ -34,6 +34,12 @@ std::string title_of(const schema::VolumeOverview& volume) {
   return (volume.name.starts_with('/') ? "directory " : "volume ") + volume.name;
 }
 
+// Volumes that are mounted together need their mirror together.
+std::string update_command(const char* flags, const schema::VolumeOverview& volume) {
+  return std::string("`edgeswarm volume update ") + flags + " " +
+         (volume.group.empty() ? volume.name : joined_with(volume.group, " ")) + "`";
+}
+
 // Host directories and volumes with driver options cannot have one. The notes on the boards name them.
 void check_site_mirrors(Report& report, const schema::Overview& overview) {
   std::vector<std::string> errors;
@@ -45,7 +51,7 @@ void check_site_mirrors(Report& report, const schema::Overview& overview) {
     if (overview.nodes.size() == 1)
       errors.push_back(only + "; a mirror needs a second board; see `edgeswarm node add --help`");
     else if (!volume.max_age_s)
-      errors.push_back(only + "; run `edgeswarm volume update --mirror 5m " + volume.name + "`");
+      errors.push_back(only + "; run " + update_command("--mirror 5m", volume));
     else if (volume.is_mirror_complete != true)
       errors.push_back("the mirror of volume " + volume.name + " is not complete yet");
   }
@@ -121,8 +127,10 @@ void describe_loss(Report& report, const schema::Overview& overview,
     if (volume.state != CopyState::kBound || volume.node != loss.node) continue;
     effects.push_back(lost_data_text(overview, volume));
     has_host_data = has_host_data || volume.has_options;
-    if (!volume.has_options && !volume.is_failover_armed)
-      commands.push_back("`edgeswarm volume update --failover 30s " + volume.name + "`");
+    const std::string command = update_command("--failover 30s", volume);
+    if (!volume.has_options && !volume.is_failover_armed &&
+        !std::ranges::contains(commands, command))
+      commands.push_back(command);
   }
   for (const std::string& service : loss.with_anonymous_volumes)
     effects.push_back(service + " starts elsewhere with empty anonymous volumes");

@@ -11,6 +11,28 @@ namespace {
 
 using namespace schema;
 
+// The advice for an old copy covers its whole group, because a database needs all its volumes from one
+// instant. All copies of the group get the same text, so `status` shows it once.
+struct OldCopyAdvice {
+  std::string volumes;  // "volume db", or "volumes db, wal"
+  std::string restore = "edgeswarm volume restore --from-volume";
+  std::string remove = "edgeswarm volume rm";
+
+  explicit OldCopyAdvice(const VolumeOverview& old)
+      : OldCopyAdvice(!old.group_copies.empty()
+                          ? old.group_copies
+                          : Labels{{old.original_name.value_or(""), old.name}}) {}
+  explicit OldCopyAdvice(const Labels& copies) {
+    std::vector<std::string> names;
+    for (const auto& [volume, copy] : copies) {
+      names.push_back(volume);
+      restore.append(" ").append(copy).append(" ").append(volume);
+      remove.append(" ").append(copy);
+    }
+    volumes = (names.size() == 1 ? "volume " : "volumes ") + joined_with(names, ", ");
+  }
+};
+
 void check_failover(const VolumeOverview& volume, const Findings& found) {
   if (volume.is_failover_armed == false)
     found.warn("failover-not-armed",
@@ -33,14 +55,14 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
       "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
       *volume.failed_over_from + " was lost" +
       (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
+  const std::string remove = "save what you need; then: " + OldCopyAdvice(volume).remove;
   if (volume.damage)
     found.warn("failed-over",
                *volume.damage + ", so the mirror has taken over; this copy may have later writes",
-               "save what you need; then: edgeswarm volume rm {}");
+               remove);
   else if (volume.set_aside)
     found.warn("failed-over",
-               "it is the copy from before a failover, and only it may have " + writes,
-               "save what you need; then: edgeswarm volume rm {}");
+               "it is the copy from before a failover, and only it may have " + writes, remove);
   else
     found.warn("failed-over", "it has failed over to " + volume.node + ", and may lack " + writes,
                "when " + *volume.failed_over_from +
@@ -65,26 +87,24 @@ void report_damaged_group(const VolumeOverview& kept, const Findings& found) {
 
 // The advised command never gives up the data that is in use, unless that is a stranger to the copy.
 void report_superseded_copy(const VolumeOverview& copy, const Findings& found) {
-  const std::string original = copy.original_name.value_or("");
   if (copy.name.starts_with('/'))
     return found.warn("copy-set-aside",
                       "since the restore, its tasks use the directory on another board, but " +
                           copy.node + " has one with other data; save what you need of it",
                       "edgeswarm volume abandon {} --node " + copy.node);
-  const std::string restore =
-      "edgeswarm volume restore --from-volume " + copy.name + " " + original;
+  const OldCopyAdvice advice(copy);
   if (copy.kinship == Kinship::kUnrelated)
     return found.error("copy-set-aside",
-                       "it has other data than volume " + original +
+                       "it has other data than " + advice.volumes +
                            ", which has taken its place since the restore. To keep the present "
-                           "data, run `edgeswarm volume rm " +
-                           copy.name + "`. Otherwise, bring this data back",
-                       restore);
+                           "data, run `" +
+                           advice.remove + "`. Otherwise, bring this data back",
+                       advice.restore);
   found.warn("copy-set-aside",
-             "it is the copy of volume " + original + " that " + copy.node +
+             "it is the copy of " + advice.volumes + " that " + copy.node +
                  " had, and may have writes that the one in use lacks; to use it instead, run `" +
-                 restore + "`",
-             "save what you need; then: edgeswarm volume rm {}");
+                 advice.restore + "`",
+             "save what you need; then: " + advice.remove);
 }
 
 void check_mirror(const VolumeOverview& volume, const Findings& found) {
@@ -169,6 +189,7 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   }
   check_failover(volume, found);
   const std::string original = volume.original_name.value_or("");
+  const OldCopyAdvice advice(volume);
   if (volume.kinship)
     report_superseded_copy(volume, found);
   else if (volume.set_aside == SetAsideReason::kRestored && original.starts_with('/'))
@@ -179,21 +200,20 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
                "edgeswarm volume rm {}");
   else if (volume.set_aside == SetAsideReason::kRestored)
     found.warn("copy-set-aside",
-               "it has a backup's data of volume " + original +
-                   ", which the services do not use; to give it to them, run `edgeswarm volume "
-                   "restore --from-volume " +
-                   volume.name + " " + original + "`, or else remove it",
-               "edgeswarm volume rm {}");
+               "it has a backup's data of " + advice.volumes +
+                   ", which the services do not use; to give it to them, run `" + advice.restore +
+                   "`, or else remove it",
+               advice.remove);
   else if (volume.set_aside && !is_former_mirror && !volume.failed_over_from)
     found.warn("copy-set-aside",
-               "it is another copy of volume " + original +
+               "it is another copy of " + advice.volumes +
                    ", and may have data that this lacks; mount it, or remove it",
-               "edgeswarm volume rm {}");
+               advice.remove);
   if (is_former_mirror) {
     found.warn(
         "mirror-set-aside",
         "it was a mirror, and may have data that its volume has lost; mount it, or remove it",
-        "edgeswarm volume rm {}");
+        advice.remove);
   }
   if (volume.max_age_s) check_mirror(volume, found);
 }

@@ -22,7 +22,7 @@ struct Swarm {
   Prng prng{7};
   Instant now{0};
 
-  explicit Swarm(bool has_nodes) {
+  explicit Swarm(bool has_nodes, int manager_count = 0) {
     state::Draft draft(tables);
     Cluster cluster;
     cluster.id = ClusterId::draw(prng);
@@ -31,8 +31,13 @@ struct Swarm {
       Node node;
       node.id = NodeId::draw(prng);
       node.description.resources.cpu_nano = 4'000'000'000;
+      if (i < manager_count) {
+        node.spec.role = NodeRole::kManager;
+        node.manager.emplace();
+      }
       draft.put(node);
       liveness.set(node.id, NodeState::kReady);
+      liveness.set_has_inventory(node.id);
     }
     run_until_idle(draft);
   }
@@ -75,6 +80,35 @@ struct Swarm {
     run_until_idle(running);
   }
 
+  // The service has a failover for its five volumes, and each has a complete mirror.
+  void create_with_mirrors(const std::string& name) {
+    state::Draft draft(tables);
+    Service service;
+    service.id = ServiceId::draw(prng);
+    service.spec.name = name;
+    service.spec.labels = {{kFailoverLabel, "30s"}};
+    service.spec.mode.replicated = ReplicatedMode{1};
+    for (int i = 0; i < 5; ++i) {
+      Mount& mount = service.spec.task.own().container.mounts.emplace_back();
+      mount.type = MountType::kVolume;
+      mount.source = name + "-" + std::to_string(i);
+      mount.target = "/" + mount.source;
+    }
+    draft.put(service);
+    run_until_idle(draft);
+    for (const bool has_mirrors : {false, true}) {
+      for (const auto& known : tables.copies_with_prefix(name + "-")) {
+        VolumeCopy copy = *known;
+        copy.presence = CopyPresence::kPresent;
+        REQUIRE(copy.mirrors.size() == has_mirrors);
+        if (has_mirrors) copy.mirrors.front().is_complete = true;
+        draft.put(std::move(copy));
+      }
+      run_until_idle(draft);
+    }
+    REQUIRE(tables.copies_named(name + "-0").front()->failover.state == FailoverState::kArming);
+  }
+
   void relabel(const std::string& name) {
     state::Draft draft(tables);
     Service service = *tables.service_by_name(name);
@@ -99,6 +133,16 @@ Prepare update_among(bool has_nodes) {
 TEST_CASE("slow: an update of one service among others") {
   check_constant("whose tasks wait", 1'000, 3, update_among(false));
   check_constant("whose tasks run", 1'000, 3, update_among(true));
+}
+
+TEST_CASE("slow: a label among mirrored volumes") {
+  check_growth("with a failover", 40, 2, [](size_t volumes) {
+    const auto swarm = std::make_shared<Swarm>(true, 3);
+    for (size_t i = 0; 5 * i < volumes; ++i) swarm->create_with_mirrors("s" + std::to_string(i));
+    return [swarm] {
+      for (int i = 0; i < 3; ++i) swarm->relabel("s0");
+    };
+  });
 }
 
 }  // namespace

@@ -5,6 +5,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <map>
+#include <set>
+
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
@@ -77,6 +81,18 @@ Result<int> change_volume(const Call& call, const std::string& name, const std::
   print_warnings(call.console, parse_update_result(response, name));
   call.console.out(name + "\n");
   return kExitSuccess;
+}
+
+Result<std::set<NodeId>> nodes_with_volume(const Call& call, const std::string& name) {
+  ES_TRY(const auto copies,
+         read_as<std::vector<schema::VolumeOverview>>(
+             EngineClient(call.endpoint)
+                 .get("/edgeswarm/v1/volumes/" + path_escape(name) + "/copies")));
+  std::set<NodeId> nodes;
+  for (const schema::VolumeOverview& copy : copies) {
+    if (copy.state != CopyState::kAbandoned) nodes.insert(copy.node_id);
+  }
+  return nodes;
 }
 
 // Empty for a standard stream.
@@ -159,7 +175,7 @@ Result<int> volume_update(Call& call) {
   syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");
   syntax.hide("label-add");
   syntax.hide("label-rm");
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (added.empty() && removed.empty() && !accepts_loss)
     return syntax.usage_error("give --mirror, --failover or --accept-data-loss");
@@ -169,9 +185,10 @@ Result<int> volume_update(Call& call) {
         added.begin(),
         name + "=" + (name != kFreezeTimeoutLabel ? "off" : age_text(kDefaultFreezeTimeout)));
   }
-  return change_volume(call, names.front(),
-                       "/update" + query({{"accept-data-loss", accepts_loss ? "1" : ""}}),
-                       key_values(added));
+  const std::string action = "/update" + query({{"accept-data-loss", accepts_loss ? "1" : ""}});
+  for (const std::string& name : names)
+    ES_CHECK(change_volume(call, name, action, key_values(added)));
+  return kExitSuccess;
 }
 
 Result<int> volume_move(Call& call) {
@@ -219,11 +236,24 @@ Result<int> volume_abandon(Call& call) {
   syntax.text(node, "node", "NODE", "The node whose copy to abandon, if there are several");
   bool is_forced = false;
   syntax.flag(is_forced, "f,force", "Abandon the copy even if a task runs with it");
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  return change_volume(call, names.front(),
-                       "/abandon" + query({{"node", node}, {"force", is_forced ? "1" : ""}}));
+  // A volume may go together with an earlier one. Its name then means a new volume, which must stay.
+  std::map<std::string, std::set<NodeId>> before;
+  for (size_t i = 1; i < names.size(); ++i) {
+    ES_TRY(before[names[i]], nodes_with_volume(call, names[i]));
+  }
+  for (const std::string& name : names) {
+    ES_TRY(const auto now,
+           before.contains(name) ? nodes_with_volume(call, name) : std::set<NodeId>());
+    if (std::ranges::includes(now, before[name]))
+      ES_CHECK(change_volume(
+          call, name, "/abandon" + query({{"node", node}, {"force", is_forced ? "1" : ""}})));
+    else
+      call.console.out(name + "\n");
+  }
+  return kExitSuccess;
 }
 
 // `volume export` and `volume import`
@@ -322,7 +352,7 @@ Result<int> volume_unfence(Call& call) {
   bool is_forced = false;
   Syntax syntax(call, {"volume unfence shop_db"});
   syntax.flag(is_forced, "f,force", "Do not ask whether all other boards are off");
-  auto& names = syntax.arguments(1, 1);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   constexpr const char* kQuestion =
       "Another board may have taken this volume over. If it runs, both would write.\n"
@@ -330,9 +360,11 @@ Result<int> volume_unfence(Call& call) {
   if (!is_forced && prompt(call.console, kQuestion, false) != "y")
     return precondition(
         "nothing was changed; switch all other boards off, and then answer y or use --force");
-  ES_CHECK(EngineClient(call.endpoint)
-               .remove("/edgeswarm/v1/volumes/" + path_escape(names[0]) + "/lease"));
-  call.console.out(names.front() + "\n");
+  for (const std::string& name : names) {
+    ES_CHECK(EngineClient(call.endpoint)
+                 .remove("/edgeswarm/v1/volumes/" + path_escape(name) + "/lease"));
+    call.console.out(name + "\n");
+  }
   return kExitSuccess;
 }
 

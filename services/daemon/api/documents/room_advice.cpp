@@ -4,7 +4,7 @@
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
-#include "core/scheduler/ranking.h"
+#include "core/placement/ranking.h"
 #include "core/scheduler/room_plan.h"
 #include "core/state/reservations.h"
 #include "core/volumes/moves.h"
@@ -62,7 +62,7 @@ void advise_move(const Draft& draft, const state::Liveness& liveness,
   for (const Candidate& one : candidates.all()) {
     if (one.node->description.resources.memory_bytes > memory_bytes &&
         (best == nullptr ||
-         scheduler::memory_load(request.task, one) < scheduler::memory_load(request.task, *best)) &&
+         placement::memory_load(request.task, one) < placement::memory_load(request.task, *best)) &&
         volumes::why_not_owner(draft, liveness, copies, owners, *one.node).empty())
       best = &one;
   }

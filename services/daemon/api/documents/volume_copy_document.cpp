@@ -16,9 +16,10 @@ std::optional<std::string> unless_empty(const std::string& text) {
 void add_failover(const state::Tables& tables, const VolumeCopy& copy,
                   schema::VolumeOverview& out) {
   if (copy.wants_failover()) {
-    out.is_failover_armed = copy.failover.state == FailoverState::kArmed;
+    out.is_failover_armed =
+        copy.failover.state == FailoverState::kArmed && copy.failover.obstacle.empty();
     out.failover_obstacle = unless_empty(copy.failover.obstacle);
-    if (copy.failover.state == FailoverState::kArming)
+    if (copy.failover.state == FailoverState::kArming && !out.failover_obstacle)
       out.failover_obstacle = "its mirror is too old, or its two nodes do not reach each other";
   }
   const std::string name = copy.is_old_copy() ? copy.set_aside->original_name : copy.name;
@@ -86,6 +87,7 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   if (copy.is_old_copy()) {
     out.set_aside = copy.set_aside->reason;
     add_sound_copies(draft, copy, out);
+    out.group_copies = volumes::set_aside_together(draft, copy);
     out.original_name = copy.set_aside->original_name;
     if (copy.set_aside->verdict) out.kinship = copy.set_aside->verdict->kinship;
     if (copy.set_aside->damage) out.damage = state::damage_text(draft, *copy.set_aside->damage);
@@ -119,6 +121,16 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   } else if (!copy.move_error.empty()) {
     out.move_error = copy.move_error;
   }
+  return out;
+}
+
+schema::VolumeOverview with_group(schema::VolumeOverview out, volumes::MountIndex& mounts,
+                                  const state::Ref<VolumeCopy>& copy) {
+  if (copy->state != CopyState::kBound || copy->has_options) return out;
+  for (const state::Ref<VolumeCopy>& member : mounts.group_of(copy)) {
+    if (!member->has_options) out.group.push_back(member->name);
+  }
+  std::ranges::sort(out.group);
   return out;
 }
 

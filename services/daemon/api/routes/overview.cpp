@@ -247,6 +247,8 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
       out.services.push_back(service_overview(backends, *service));
   }
   pass_lost_nodes_on(tables, out.services);
+  const state::Draft draft(tables);
+  volumes::MountIndex mounts(draft);
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
@@ -254,7 +256,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
          (copy->is_old_copy() &&
           (!copy->is_old_copy(SetAsideReason::kReplaced) || copy->set_aside->verdict)) ||
          ((with_tasks || copy->is_absent()) && copy->state == CopyState::kBound)))
-      out.volumes.push_back(volume_overview(tables, *copy));
+      out.volumes.push_back(with_group(volume_overview(tables, *copy), mounts, copy));
   }
   return out;
 }

@@ -1,4 +1,4 @@
-#include "core/scheduler/ranking.h"
+#include "core/placement/ranking.h"
 
 #include <algorithm>
 #include <string>
@@ -8,14 +8,14 @@
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 namespace {
 
 // Finds the least loaded label value at one level, and keeps only its nodes in `among` and
 // `passing`.
 void keep_least_loaded(const std::string& descriptor, ServiceId service,
-                       const std::vector<placement::Candidate>& all, std::vector<size_t>& among,
+                       const std::vector<Candidate>& all, std::vector<size_t>& among,
                        std::vector<size_t>& passing) {
   std::map<std::string, int64_t> load;  // by label value; a missing label is the value ""
   const auto value_of = [&](size_t i) { return state::label_of(*all[i].node, descriptor); };
@@ -33,17 +33,17 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 
 }  // namespace
 
-MemoryLoad memory_load(const Task& task, const placement::Candidate& node) {
+MemoryLoad memory_load(const Task& task, const Candidate& node) {
   return {node.node->description.resources.memory_bytes < task.spec->resources.limits.memory_bytes,
           state::memory_share(
               *node.node, node.expected_memory_bytes() + state::expected_memory_bytes(*task.spec))};
 }
 
-std::vector<int64_t> spread_load(const Task& task, const std::vector<placement::Candidate>& all,
+std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all,
                                  size_t index) {
   const std::vector<PlacementPreference>& preferences = task.spec->placement.preferences;
   std::vector<int64_t> load(preferences.size());
-  for (const placement::Candidate& other : all) {
+  for (const Candidate& other : all) {
     for (size_t level = 0; level < preferences.size(); ++level) {
       const std::string& descriptor = preferences[level].spread.descriptor;
       if (state::label_of(*other.node, descriptor) != state::label_of(*all[index].node, descriptor))
@@ -55,16 +55,13 @@ std::vector<int64_t> spread_load(const Task& task, const std::vector<placement::
   return load;
 }
 
-size_t best_candidate(const Task& task, const std::vector<placement::Candidate>& all,
-                      const std::vector<size_t>& passing, const FailureTracker& failures,
-                      Instant now) {
+size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
+                      const std::vector<size_t>& passing,
+                      const std::function<size_t(NodeId)>& failures) {
   ES_ASSERT(!passing.empty());
   std::vector<size_t> among(all.size());
   for (size_t i = 0; i < all.size(); ++i) among[i] = i;
-  const auto failures_on = [&](size_t i) {
-    const size_t failed = failures.count(task.service_id, task.spec_version, all[i].node->id, now);
-    return failed < kFailureThreshold ? 0 : failed;
-  };
+  const auto failures_on = [&](size_t i) { return failures(all[i].node->id); };
   std::vector<size_t> branch = passing;
   if (std::ranges::any_of(branch,
                           [&](size_t i) { return !all[i].is_impaired() && failures_on(i) == 0; }))
@@ -74,11 +71,9 @@ size_t best_candidate(const Task& task, const std::vector<placement::Candidate>&
   }
   const auto rank = [&](size_t i) {
     return std::tuple{failures_on(i), all[i].count_of(task.service_id), memory_load(task, all[i]),
-                      all[i].task_count(), i};
+                      all[i].task_count()};
   };
-  auto best = rank(branch.front());
-  for (const size_t i : branch) best = std::min(best, rank(i));
-  return std::get<4>(best);
+  return std::ranges::min(branch, {}, rank);
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement
