@@ -30,7 +30,7 @@ def test_a_board_ends_only_the_writers_that_another_could_replace(lab):
     tasks = {name: manager.tasks(name)[0]["ID"] for name in flags}
 
     def fenced():
-        return {name for name, task in tasks.items() if os.path.exists(worker.seen(f"{worker.run_dir}/tasks/{task}/lease"))}
+        return {name for name, task in tasks.items() if os.path.exists(f"{worker.run_dir}/tasks/{task}/lease")}
     wait_for("the fences", lambda: fenced() == {"free", "once"})
     worker.stop_daemon()
     wait_for("a board that is down", lambda: ("node-down", "w1") in problems(manager), 60, 0.5)
@@ -49,7 +49,7 @@ def test_the_removal_of_a_dead_board_frees_its_pinned_writer(lab):
     manager, worker = lab["m1"], lab["w1"]
     manager.es("service", "update", "--constraint-add", "node.hostname==w1", "pinned", timeout=120)
     task, = manager.running("pinned")
-    wait_for("no fence", lambda: not os.path.exists(worker.seen(f"{worker.run_dir}/tasks/{task['ID']}/lease")))
+    wait_for("no fence", lambda: not os.path.exists(f"{worker.run_dir}/tasks/{task['ID']}/lease"))
     worker.power_off()
     wait_for("a board that is down", lambda: ("node-down", "w1") in problems(manager), 60, 0.5)
     manager.es("service", "update", "-d", "--constraint-rm", "node.hostname==w1", "pinned")
