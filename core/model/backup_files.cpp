@@ -83,4 +83,34 @@ std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint
   return expired;
 }
 
+std::vector<BackupFile> removable_files(const std::vector<BackupFile>& files,
+                                        const std::vector<BackupFile>& expired,
+                                        size_t kept_full_files) {
+  std::set<uint32_t> complete;  // the full files of the complete backups
+  for (const BackupFile& file : files) {
+    if (file.gaps == 0) complete.insert(file.base == 0 ? file.number : file.base);
+  }
+  uint32_t newest = 0;
+  uint32_t newest_complete = 0;
+  size_t staying = 0;
+  for (const BackupFile& file : files) {
+    if (file.base != 0 || file.is_sound != true) continue;
+    newest = file.number;
+    if (!complete.contains(file.number)) continue;
+    newest_complete = file.number;
+    staying += std::ranges::count(expired, file.number, &BackupFile::number) == 0;
+  }
+  std::vector<BackupFile> removable;
+  for (const BackupFile& file : expired) {
+    const bool is_complete = file.gaps == 0;
+    const bool has_successor = file.number < (is_complete ? newest_complete : newest);
+    const bool is_spare = is_complete && file.is_sound != false && staying < kept_full_files;
+    if (file.base != 0 || (has_successor && !is_spare))
+      removable.push_back(file);
+    else
+      staying += is_complete && file.is_sound == true;
+  }
+  return removable;
+}
+
 }  // namespace es

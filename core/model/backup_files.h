@@ -14,6 +14,9 @@ namespace es {
 // A full file serves for this many runs, with its own.
 constexpr uint32_t kRunsPerBase = 30;
 
+// So many full files stay where the disk has room, so that one which rots is not the only one.
+constexpr size_t kKeptFullFiles = 2;
+
 // Beyond those that are counted, at most this many incomplete files stay for what later ones lack.
 constexpr size_t kMaxKindsOfGaps = 8;
 
@@ -25,6 +28,8 @@ struct BackupFile {
   uint32_t gaps = 0;
   uint64_t size_bytes = 0;
   bool is_manual = false;  // `backup run` has made it
+  // Whether this run has read the whole file without a fault; not set: it has not tried. No name has this.
+  std::optional<bool> is_sound = {};
 
   // Returns what follows "edgeswarm-CLUSTER-" in its name.
   std::string name() const;
@@ -45,5 +50,12 @@ bool is_full_file_due(const std::vector<BackupFile>& files);
 // The result has the newest first, so that an interrupted removal leaves no file without its base.
 std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint32_t keep,
                                       uint32_t keep_incomplete);
+
+// Returns those of the `expired` files that may be removed now, in the same order. A full file stays until
+// a newer one is sound. A complete one that is not damaged also stays until `kept_full_files` others that
+// stay are sound. Only a full file with which a complete backup can be restored counts for a complete one.
+std::vector<BackupFile> removable_files(const std::vector<BackupFile>& files,
+                                        const std::vector<BackupFile>& expired,
+                                        size_t kept_full_files);
 
 }  // namespace es
