@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "core/state/volume_bindings.h"
 #include "core/volumes/comparison.h"
+#include "core/volumes/in_place.h"
 #include "core/volumes/moves.h"
 #include "core/volumes/rivals.h"
 
@@ -259,7 +260,11 @@ Result<RestoreTarget> restore_target(const state::Draft& draft, const RestoreReq
   if (request.is_requested) {
     const state::Ref<VolumeCopy> copy = state::copy_on(draft, request.name, request.from);
     if (!copy || !is_gone(draft, request, *copy)) return conflict("its node is not lost");
-    return target_of_bound(draft, request, copy, nullptr);
+    state::Draft moved = draft;
+    for (const state::Ref<Node>& node : draft.nodes()) {
+      if (request.disks.contains(node->id)) move_in_place_stacks_to_namesake(moved, *copy, *node);
+    }
+    return target_of_bound(moved, request, copy, nullptr);
   }
   const bool is_first_run = draft.cluster()->is_restoring;
   if (const auto settled = target_with_copy(draft, request)) return *settled;

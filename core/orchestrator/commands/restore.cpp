@@ -10,6 +10,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/node_names.h"
 #include "core/state/volume_bindings.h"
+#include "core/volumes/in_place.h"
 #include "core/volumes/restore_target.h"
 #include "core/volumes/rivals.h"
 #include "core/volumes/transitions.h"
@@ -41,6 +42,7 @@ Result<CommandResult> restore_directory(const RestoreVolume& command, state::Dra
   if (!node || (command.to != command.from && state::copy_on(draft, command.name, command.to)))
     return conflict("that node is gone, or has such a directory of its own");
   volumes::fence_users(draft, *lost);
+  if (command.is_requested) volumes::move_in_place_stacks_to_namesake(draft, *lost, *node);
   VolumeCopy copy = *lost;
   copy.node_id = node->id;
   copy.hostname = node->description.hostname;
@@ -84,6 +86,7 @@ Result<CommandResult> replace_lost_node(const ReplaceLostNode& command, state::D
   if (!node.description.wanted_name.empty() && !holder_of_name(draft, command.name, node.id))
     node.description.hostname = std::exchange(node.description.wanted_name, {});
   if (node != *found) draft.put(std::move(node));
+  volumes::move_in_place_stacks(draft, command.lost, found->id);
   return CommandResult{found->id.to_string(), {}};
 }
 
@@ -116,6 +119,8 @@ Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft&
     // Only a user's choice holds whatever the old board brings. Otherwise, the records decide.
     if (command.is_requested) {
       volumes::abandon_copy(draft, *lost, {SetAsideReason::kReplaced, lost->name});
+      if (const state::Ref<Node> node = draft.node(command.to))
+        volumes::move_in_place_stacks_to_namesake(draft, *lost, *node);
     } else {
       volumes::fence_users(draft, *lost);
       draft.remove<VolumeCopy>(lost->id);
