@@ -27,6 +27,7 @@ namespace {
 // The files are unpacked under the first name, and moved into their place from the second.
 constexpr const char* kPartialName = ".edgeswarm-partial";
 constexpr const char* kCompleteName = ".edgeswarm-complete";
+constexpr size_t kMaxNetworkMounts = 16;  // Each costs a line in the output of a backup.
 
 bool is_disk_type(std::string_view type) {
   constexpr std::array<std::string_view, 9> kOthers{
@@ -43,28 +44,59 @@ std::string mount_point_of(const std::string& path, const std::vector<os::MountE
   return found;
 }
 
+// A file system, Windows or macOS puts these on a disk that is empty to its user.
 bool has_files(const std::string& directory) {
-  return std::ranges::any_of(os::list_names(directory).value_or({}), [](const std::string& name) {
-    return name != "lost+found" && name != kPartialName;
+  constexpr std::array<std::string_view, 7> kIgnored{
+      kPartialName, "lost+found",      "$RECYCLE.BIN", "System Volume Information",
+      ".fseventsd", ".Spotlight-V100", ".Trashes"};
+  return std::ranges::any_of(os::list_names(directory).value_or({}), [&](const std::string& name) {
+    return std::ranges::count(kIgnored, name) == 0;
   });
 }
 
-// A name that the directory has already stays as it is.
+// A name that `to` has already stays as it is. FUSE, as for NTFS and exFAT, may refuse the flag.
+bool move_unless_taken(int from, int to, const char* name) {
+  if (renameat2(from, name, to, name, RENAME_NOREPLACE) == 0 || errno == EEXIST) return true;
+  if (errno != EINVAL && errno != ENOSYS) return false;
+  if (struct stat info{}; fstatat(to, name, &info, AT_SYMLINK_NOFOLLOW) == 0) return true;
+  return errno == ENOENT && renameat(from, name, to, name) == 0;
+}
+
+// All names are read first, because some file systems skip names while a directory changes, and the
+// removal would then take those files.
 Status move_into_place(const std::string& complete, const std::string& directory,
                        const std::string& only_name) {
   ES_TRY(const os::FileHandle from, os::open_file(complete, O_RDONLY | O_DIRECTORY));
   ES_TRY(const os::FileHandle to, os::open_file(directory, O_RDONLY | O_DIRECTORY));
   if (only_name.empty()) ES_CHECK(volumes::copy_attributes(from.get(), to.get()));
-  os::DirectoryReader names(complete);
-  while (const dirent* one = names ? names.next() : nullptr) {
-    if (!only_name.empty() && only_name != one->d_name) continue;
-    if (renameat2(from.get(), one->d_name, to.get(), one->d_name, RENAME_NOREPLACE) != 0 &&
-        errno != EEXIST)
-      break;
+  ES_TRY(const std::vector<std::string> names, os::list_names(complete));
+  for (const std::string& name : names) {
+    if ((only_name.empty() || only_name == name) &&
+        !move_unless_taken(from.get(), to.get(), name.c_str()))
+      return os::os_error("cannot move the files into " + directory);
   }
-  if (errno != 0 || syncfs(to.get()) != 0)
-    return os::os_error("cannot move the files into " + directory);
+  if (syncfs(to.get()) != 0) return os::os_error("cannot write " + directory);
   return os::remove_tree(complete);
+}
+
+// The archive has the owner of `directory`, so the trial leaves no trace.
+Status unpack_into(const std::string& directory, layers::ByteSource& archive) {
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(directory));
+  return volumes::keeps_owner(root.descriptor()) ? unpack_volume(archive, root)
+                                                 : unpack_without_owners(archive, root);
+}
+
+// FUSE serves local disks, too.
+std::string real_path_of(const std::string& path) {
+  const std::string real = volumes::resolve_local_path(path);
+  return real.empty() ? normalized_path(path) : real;
+}
+
+// A directory may also contain the mount point of that disk.
+bool is_on_disk_of(const std::string& path, const std::string& backups,
+                   const std::vector<os::MountEntry>& mounts) {
+  const std::string disk = mount_point_of(backups, mounts);
+  return os::share_a_disk(path, backups) || (disk != backups && is_within(disk, path));
 }
 
 }  // namespace
@@ -72,24 +104,30 @@ Status move_into_place(const std::string& complete, const std::string& directory
 Result<HostData> open_host_data(const std::string& path, const std::string& data_dir,
                                 const std::string& backups_dir) {
   ES_CHECK(volumes::check_has_disk(path));
-  std::string real = volumes::resolve_local_path(path);
-  if (real.empty()) real = normalized_path(path);  // FUSE serves local disks, too
+  const std::string real = real_path_of(path);
   const std::string own = volumes::resolve_local_path(data_dir);
-  const std::string backups = backups_dir.empty() ? "" : volumes::resolve_local_path(backups_dir);
+  const std::string backups = backups_dir.empty() ? "" : real_path_of(backups_dir);
   if (is_system_path(real) || (!own.empty() && is_within(real, own)))
     return unsupported("it belongs to the system");
   if (real == backups) return unsupported("it is the directory of the backups");
   const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
   std::vector<std::string> hidden{own, backups};
   const std::string mount_point = mount_point_of(real, mounts);
+  std::vector<std::string> network_mounts;
   for (const os::MountEntry& mount : mounts) {
     if (mount.mount_point == mount_point && volumes::is_network_type(mount.type))
       return unsupported("it is on a file server");
     if (!is_disk_type(mount.type)) hidden.push_back(mount.mount_point);
+    if (volumes::is_network_type(mount.type) && is_within(mount.mount_point, real) &&
+        network_mounts.size() < kMaxNetworkMounts)
+      network_mounts.push_back(mount.mount_point);
   }
   struct stat info{};
-  if (stat(real.c_str(), &info) != 0) return os::os_error("cannot read " + path);
+  if (stat(real.c_str(), &info) != 0)
+    return errno == ENOENT ? not_found("it is missing") : os::os_error("cannot read " + path);
   const bool is_file = !S_ISDIR(info.st_mode);
+  if (is_file && !(S_ISREG(info.st_mode) && HostPath{path, HostPathKind::kFile}.holds_data()))
+    return unsupported("it is a socket, a device, or a single file in /etc or /usr");
   if (is_file && real.substr(real.rfind('/')) != path.substr(path.rfind('/')))
     return invalid(path + " is a link to a file with another name; bind " + real + " instead");
   const std::string top = is_file ? layers::parent_path(real) : real;
@@ -101,7 +139,9 @@ Result<HostData> open_host_data(const std::string& path, const std::string& data
   });
   const bool has_own_disk =
       os::device_of(real) != os::device_of("/") && os::device_of(real) != os::device_of(data_dir);
-  return HostData{std::move(root), is_file, has_own_disk ? mount_point : ""};
+  return HostData{std::move(root), is_file, has_own_disk ? mount_point : "",
+                  !backups.empty() && is_on_disk_of(real, backups, mounts),
+                  std::move(network_mounts)};
 }
 
 Result<uint64_t> measure_tree(const layers::RootedDir& root, const std::string& spill_directory,
@@ -139,8 +179,7 @@ Result<bool> restore_host_data(const std::string& path, bool is_file,
   ES_CHECK(os::make_directories(directory + "/.", 0755));
   ES_CHECK(os::remove_tree(partial));
   ES_CHECK(os::make_directories(partial, 0700));
-  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(partial));
-  if (const Status unpacked = unpack_volume(archive, root); !unpacked.ok()) {
+  if (const Status unpacked = unpack_into(partial, archive); !unpacked.ok()) {
     static_cast<void>(os::remove_tree(partial).ok());
     return unpacked.error();
   }

@@ -1,6 +1,8 @@
 #include "platform/linux/mirrors/volume_archive.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -53,6 +55,73 @@ class TreeBuilder {
   SpaceBudget space_;
 };
 
+// Applies changes to a new tree on a file system without owners. A file that it cannot hold is an error,
+// because the tasks would otherwise start without it.
+class OwnerlessTreeBuilder {
+ public:
+  explicit OwnerlessTreeBuilder(const layers::RootedDir& root) : root_(root), builder_(root) {}
+
+  Status apply(const Record& change) {
+    if (change.kind == Record::kSetAttributes) return set_times(change);
+    if (change.kind != Record::kCreate) return builder_.apply(change);
+    if (Node::open(root_, change.path).ok())
+      return misfit(change.path, "its name differs from another one only in case");
+    Status created = builder_.apply(change);
+    if (created.ok() || created.error().code == Errc::kLimit || change.type == S_IFREG ||
+        change.type == S_IFDIR)
+      return created;
+    return change.type == kHardLink
+               ? copy_file(change.target, change.path)
+               : misfit(change.path, "it is a symbolic link or a special file");
+  }
+
+ private:
+  static Error misfit(const std::string& path, const std::string& why) {
+    return about_file(path, unsupported(why + ", which this disk cannot hold; use one with ext4"));
+  }
+
+  Status set_times(const Record& change) const {
+    ES_TRY(const Node node, Node::open(root_, change.path));
+    const timespec times[] = {to_timespec(change.attributes.accessed_at),
+                              to_timespec(change.attributes.modified_at)};
+    // FAT lets only the owner of the mount set them.
+    if (utimensat(AT_FDCWD, node.handle.proc_path().c_str(), times, 0) == 0 || errno == EPERM)
+      return {};
+    return about_file(change.path, os::os_error("cannot set its times"));
+  }
+
+  Status copy_file(const std::string& from, const std::string& to) {
+    ES_TRY(const Node node, Node::open(root_, from));
+    ES_TRY(os::FileHandle opened, node.reopen(O_RDONLY));
+    ES_CHECK(builder_.apply({Record::kCreate, to, {}, S_IFREG}));
+    layers::FilePart content(std::move(opened));
+    for (uint64_t offset = 0;;) {
+      ES_TRY(const std::string_view chunk, content.next());
+      if (chunk.empty()) break;
+      ES_CHECK(builder_.apply({.kind = Record::kWrite,
+                               .path = to,
+                               .offset = offset,
+                               .length = chunk.size(),
+                               .data = std::string(chunk)}));
+      offset += chunk.size();
+    }
+    Record times{.kind = Record::kSetAttributes, .path = to};
+    times.attributes.accessed_at = times.attributes.modified_at = to_wall_time(node.info.st_mtim);
+    return set_times(times);
+  }
+
+  const layers::RootedDir& root_;
+  TreeBuilder builder_;
+};
+
+Status unpack_with(layers::ByteSource& archive, const layers::RootedDir& root,
+                   const ApplyChange& apply) {
+  layers::Decompressor plain(archive);
+  ES_CHECK(read_changes(plain, &root, apply));
+  ES_CHECK(layers::skip_all(plain));
+  return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
+}
+
 }  // namespace
 
 std::string merge_record_beside(const std::string& data_path) {
@@ -100,12 +169,14 @@ Result<ArchivedFile> VolumeArchive::describe(const std::string& path) {
 }
 
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root) {
-  layers::Decompressor plain(archive);
   if (fchmod(root.descriptor(), 0755) != 0) return os::os_error("cannot prepare the volume");
   TreeBuilder builder(root);
-  ES_CHECK(read_changes(plain, &root, [&](const Record& change) { return builder.apply(change); }));
-  ES_CHECK(layers::skip_all(plain));
-  return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
+  return unpack_with(archive, root, [&](const Record& change) { return builder.apply(change); });
+}
+
+Status unpack_without_owners(layers::ByteSource& archive, const layers::RootedDir& root) {
+  OwnerlessTreeBuilder builder(root);
+  return unpack_with(archive, root, [&](const Record& change) { return builder.apply(change); });
 }
 
 Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to,

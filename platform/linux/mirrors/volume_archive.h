@@ -33,6 +33,10 @@ class VolumeArchive final : public FileArchive {
 // `archive` to its end. Errors: kInvalid, also if it is cut off; kLimit if the disk is too full; kIo;
 // those of `archive`.
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root);
+// Does the same on a file system without owners, such as exFAT or NTFS. The files get only their times, and
+// each further name of a file becomes a copy if the file system has no hard links. Errors: also
+// kUnsupported for a file that it cannot hold, such as a symbolic link, or a name that differs only in case.
+Status unpack_without_owners(layers::ByteSource& archive, const layers::RootedDir& root);
 
 // Makes a crash-consistent copy in the empty directory `to`, without syncing it. Its index may go to
 // `spill_directory`. Errors: those of run_rounds(); kLimit if the disk is too full.

@@ -3,7 +3,10 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include <algorithm>
+
 #include "core/base/text.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_table.h"
 
@@ -14,6 +17,21 @@ namespace {
 std::string file_of(dev_t device) {
   std::string file = sysfs_directory(device) + "/stat";
   return exists(file) ? file : std::string();
+}
+
+// `device` is a directory of sysfs. That of a partition lies in that of its disk.
+void add_disks(const std::string& device, std::set<std::string>& disks) {
+  const std::vector<std::string> below = list_names(device + "/slaves").value_or({});
+  for (const std::string& name : below) add_disks("/sys/class/block/" + name, disks);
+  if (below.empty())
+    disks.insert(resolved_path(exists(device + "/partition") ? device + "/.." : device));
+}
+
+std::set<std::string> disks_of(const std::string& path) {
+  const std::string file = block_counters_file(resolved_path(path));
+  std::set<std::string> disks;
+  if (!file.empty()) add_disks(file.substr(0, file.rfind('/')), disks);
+  return disks;
 }
 
 }  // namespace
@@ -50,6 +68,13 @@ std::string block_counters_file(const std::string& path) {
   const bool is_device =
       source.starts_with("/dev/") && stat(source.c_str(), &info) == 0 && S_ISBLK(info.st_mode);
   return is_device ? file_of(info.st_rdev) : std::string();
+}
+
+bool share_a_disk(const std::string& first, const std::string& second) {
+  if (device_of(first) == device_of(second)) return device_of(first) != 0;
+  const std::set<std::string> disks = disks_of(first);
+  return std::ranges::any_of(disks_of(second),
+                             [&](const std::string& disk) { return disks.contains(disk); });
 }
 
 std::optional<BlockCounters> read_block_counters(const std::string& file) {

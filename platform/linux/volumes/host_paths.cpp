@@ -99,17 +99,21 @@ Status check_has_disk(const std::string& path) {
                      " is missing; connect and mount it, or remove its line from /etc/fstab");
 }
 
-Status check_keeps_owners(const std::string& directory) {
+bool keeps_owner(int file) {
   constexpr uid_t kOwner = 1;
   constexpr mode_t kMode = 0640;
+  if (geteuid() != 0) return true;
+  struct stat info{};
+  return fchown(file, kOwner, kOwner) == 0 && fchmod(file, kMode) == 0 && fstat(file, &info) == 0 &&
+         info.st_uid == kOwner && (info.st_mode & 07777) == kMode;
+}
+
+Status check_keeps_owners(const std::string& directory) {
   if (geteuid() != 0) return {};
   std::string path = directory + "/.owners-XXXXXX";
   const os::FileHandle file(mkstemp(path.data()));
   if (!file) return os::os_error("cannot create a file in " + directory);
-  struct stat info{};
-  const bool keeps = fchown(file.get(), kOwner, kOwner) == 0 && fchmod(file.get(), kMode) == 0 &&
-                     fstat(file.get(), &info) == 0 && info.st_uid == kOwner &&
-                     (info.st_mode & 07777) == kMode;
+  const bool keeps = keeps_owner(file.get());
   unlink(path.c_str());
   if (keeps) return {};
   return unsupported(

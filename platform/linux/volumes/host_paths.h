@@ -21,7 +21,11 @@ std::string resolve_local_path(const std::string& path);
 // os::AbsentDisks). It does not access `path`. Errors: kUnavailable.
 Status check_has_disk(const std::string& path);
 
-// Tries it with a file in `directory`. FAT refuses owners, and ntfs-3g accepts and ignores them.
+// Tries to give the open file or directory another owner and mode, which it may keep. FAT refuses owners,
+// and ntfs-3g accepts and ignores them. Returns true if this process is not root, and so cannot tell.
+bool keeps_owner(int file);
+
+// Tries keeps_owner() with a new file in `directory`.
 // Errors: kUnsupported, kIo.
 Status check_keeps_owners(const std::string& directory);
 
