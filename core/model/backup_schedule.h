@@ -50,7 +50,7 @@ struct BackupRun {
   Duration duration = {};
   std::string file = {};  // its name in the directory
   uint64_t size_bytes = 0;
-  std::string error = {};     // empty: the file is complete and verified
+  std::string error = {};     // empty: the file is complete, and was read back
   std::string warnings = {};  // lines, such as about data that no backup can have
   // The one of these that is about the files in the directory or their disk; empty if there is none.
   std::string storage_warning = {};
@@ -58,6 +58,13 @@ struct BackupRun {
   std::string undecided = {};  // names those above kMaxUnaskedBackupBytes that wait for a label
   // The host directories and the volumes with o=bind that the file has, as far as the list has room.
   std::vector<VolumeCopyId> directories = {};
+  bool is_base_checked = false;     // The run has read all of the file's base, and found it sound.
+  bool is_on_volumes_disk = false;  // The file is on the disk that has the volumes of its node.
+  // The first few host directories and volumes with o=bind that are on the same disk as the file.
+  std::vector<std::string> directories_on_its_disk = {};
+
+  // Returns true if the run has read all that a restore of its file needs.
+  bool is_verified() const { return is_base_checked || !file.contains("-base-"); }
 
   static constexpr auto kFields = field_list(
       field(1, "EndedAt", &BackupRun::ended_at), field(2, "Duration", &BackupRun::duration),
@@ -66,7 +73,10 @@ struct BackupRun {
       field(7, "StorageWarning", &BackupRun::storage_warning),
       field(8, "LeftOut", &BackupRun::left_out, since(13)),
       field(9, "Undecided", &BackupRun::undecided, since(13)),
-      field(10, "Directories", &BackupRun::directories, since(13)));
+      field(10, "Directories", &BackupRun::directories, since(13)),
+      field(11, "BaseChecked", &BackupRun::is_base_checked, since(14)),
+      field(12, "OnVolumesDisk", &BackupRun::is_on_volumes_disk, since(14)),
+      field(13, "DirectoriesOnItsDisk", &BackupRun::directories_on_its_disk, since(14)));
   bool operator==(const BackupRun&) const = default;
 };
 
@@ -84,6 +94,7 @@ struct BackupSchedule {
   std::optional<BackupRun> last_success = {};
   // A schedule that an earlier version has set lacks this, because its disk was not chosen for them.
   bool takes_large_directories = false;
+  bool takes_large_global_directories = false;  // The same holds for those of global services.
 
   // The first run belongs to the schedule, although a user waits for it.
   bool is_run_by_hand() const { return is_requested && last_run.has_value(); }
@@ -104,7 +115,9 @@ struct BackupSchedule {
       field(6, "Failures", &BackupSchedule::failures),
       field(7, "LastRun", &BackupSchedule::last_run),
       field(8, "LastSuccess", &BackupSchedule::last_success),
-      field(9, "LargeDirectories", &BackupSchedule::takes_large_directories, since(13)));
+      field(9, "LargeDirectories", &BackupSchedule::takes_large_directories, since(13)),
+      field(10, "LargeGlobalDirectories", &BackupSchedule::takes_large_global_directories,
+            since(14)));
   bool operator==(const BackupSchedule&) const = default;
 };
 

@@ -63,11 +63,15 @@ struct BackupOffer {
   uint64_t base_bytes = 0;
   std::string warning = {};  // about a base that is missing or damaged, or a lack of room
   std::optional<uint64_t> room_bytes = {};  // for the new file
+  bool is_base_checked = false;             // as in BackupRun
+  bool is_on_volumes_disk = false;          // likewise
 
   static constexpr auto kFields = field_list(
       field(1, "Checking", &BackupOffer::is_checking), field(2, "Base", &BackupOffer::base),
       field(3, "BaseSize", &BackupOffer::base_bytes), field(4, "Warning", &BackupOffer::warning),
-      field(5, "Room", &BackupOffer::room_bytes));
+      field(5, "Room", &BackupOffer::room_bytes),
+      field(6, "BaseChecked", &BackupOffer::is_base_checked),
+      field(7, "OnVolumesDisk", &BackupOffer::is_on_volumes_disk));
 };
 
 // Adds bytes to the new file. It has no response.
@@ -88,7 +92,7 @@ struct BackupRead {
                                              field(3, "Size", &BackupRead::size_bytes));
 };
 
-// The last request, after the new file was verified. The node responds with its name.
+// The last request, after the new file was read back. The node responds with its name.
 struct BackupKeep {
   uint32_t gaps = 0;  // as in BackupFile
   bool is_differential = false;
@@ -107,14 +111,16 @@ constexpr int kBackupOrderFd = 3;
 struct BackupOrder {
   BackupSpec spec = {};
   std::string passphrase = {};
-  std::string api_socket = {};           // its path
-  std::string data_dir = {};             // for the lists of the files of large volumes
-  bool takes_large_directories = false;  // as in BackupSchedule
+  std::string api_socket = {};                  // its path
+  std::string data_dir = {};                    // for the lists of the files of large volumes
+  bool takes_large_directories = false;         // as in BackupSchedule
+  bool takes_large_global_directories = false;  // likewise
 
   static constexpr auto kFields = field_list(
       field(1, "Spec", &BackupOrder::spec), field(2, "Passphrase", &BackupOrder::passphrase),
       field(3, "Socket", &BackupOrder::api_socket), field(4, "DataDir", &BackupOrder::data_dir),
-      field(5, "LargeDirectories", &BackupOrder::takes_large_directories));
+      field(5, "LargeDirectories", &BackupOrder::takes_large_directories),
+      field(6, "LargeGlobalDirectories", &BackupOrder::takes_large_global_directories));
 };
 
 }  // namespace es::wire

@@ -61,7 +61,9 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
       BackupSchedule{.spec = *command.spec,
                      .passphrase = command.passphrase,
                      .is_requested = true,
-                     .takes_large_directories = draft.cluster()->feature_level >= kAllDataLevel},
+                     .takes_large_directories = draft.cluster()->feature_level >= kAllDataLevel,
+                     .takes_large_global_directories =
+                         draft.cluster()->feature_level >= kGlobalDirectoryLevel},
       draft, context);
   return {};
 }

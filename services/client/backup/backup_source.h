@@ -18,6 +18,7 @@ struct Selection {
   // Otherwise, one above kMaxUnaskedBackupBytes needs a label. The first is for volumes with o=bind.
   bool takes_large_volumes = true;
   bool takes_large_directories = true;
+  bool takes_large_global_directories = true;
   // Where the file goes; `node` is empty for the one that is asked. The backup leaves that directory out.
   NodeId node = {};
   std::string directory = {};
@@ -30,6 +31,7 @@ struct DirectoryOutcome {
   std::string left_out = {};
   std::string undecided = {};
   std::vector<VolumeCopyId> saved = {};
+  std::vector<std::string> on_its_disk = {};
   std::set<std::string> lacking_room = {};  // the titles of the parts that `left_out` names
 };
 

@@ -1,6 +1,7 @@
 #include "services/client/backup/cluster_volumes.h"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 
 #include "core/base/amount.h"
@@ -83,6 +84,14 @@ ClusterVolumes::Copies ClusterVolumes::choose_copies() const {
         list_omitted(*copy, why);
     }
   }
+  for (const state::Ref<VolumeCopy>& copy : global_directories_) {
+    if (const std::string why = state::why_not_saved(draft, *copy); why.empty())
+      copies.push_back(copy);
+    else
+      list_omitted(*copy, why);
+  }
+  for (const std::string& text : omitted_mount_texts(tables_))
+    console_.warn(paragraph(console_, text));
   return copies;
 }
 
@@ -99,9 +108,10 @@ Result<schema::DirectorySize> ClusterVolumes::measure(const Copies& one) {
   const VolumeCopy& copy = *one.front();
   if (copy.is_absent()) return unavailable("it is missing on its node");
   http::ClientRequest request;
-  request.target =
-      "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/size" +
-      query({{"node", copy.node_id.to_string()}, {"backups", backups_directory_on(copy.node_id)}});
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/size" +
+                   query({{"node", copy.node_id.to_string()},
+                          {"backups", backups_directory_on(copy.node_id)},
+                          {"optional", is_global(copy) ? "1" : ""}});
   request.timeout_ms = kMeasureTimeoutMs;
   auto response = nodes_.engine_of(nodes_.self()).request(request);
   while (!response.ok() && nodes_.should_retry(part_for(one), response.error()))
@@ -110,23 +120,43 @@ Result<schema::DirectorySize> ClusterVolumes::measure(const Copies& one) {
   return read_as<schema::DirectorySize>(json::parse_response(response->body));
 }
 
+// A global service runs on every board that there is, so one that is away must not spoil each backup.
+// Returns an empty text if the error makes the backup incomplete.
+std::string ClusterVolumes::why_not_reached(const VolumeCopy& copy, const Error& error) const {
+  if (!is_global(copy)) return {};
+  if (error.reason == Reason::kNodeTimeout) return "its board does not answer";
+  const bool is_in_use = std::ranges::any_of(
+      state::tasks_using(state::Draft(tables_), copy),
+      [](const state::Ref<Task>& task) { return task->status.state == TaskState::kRunning; });
+  return error.code == Errc::kNotFound && !is_in_use ? "it does not exist there" : "";
+}
+
+bool ClusterVolumes::takes_large(const VolumeCopy& copy) const {
+  return (is_global(copy)       ? selection_.takes_large_global_directories
+          : copy.is_host_path() ? selection_.takes_large_directories
+                                : selection_.takes_large_volumes) ||
+         state::backup_choice(state::Draft(tables_), copy) == true;
+}
+
 Status ClusterVolumes::measure_all(Copies& directories) {
   std::vector<std::string> undecided;
   for (const state::Ref<VolumeCopy>& copy : std::exchange(directories, {})) {
     const Result<schema::DirectorySize> size = measure({copy});
-    const bool takes_large = (copy->is_host_path() ? selection_.takes_large_directories
-                                                   : selection_.takes_large_volumes) ||
-                             state::backup_choice(state::Draft(tables_), *copy) == true;
-    if (!size.ok()) {
+    const std::string why = size.ok() ? size->not_saved : why_not_reached(*copy, size.error());
+    if (!why.empty()) {
+      list_omitted(*copy, why);
+    } else if (!size.ok()) {
       ES_CHECK(out_.add_failed_part(part_for({copy}), size.error().message));
-    } else if (!size->not_saved.empty()) {
-      list_omitted(*copy, size->not_saved);
-    } else if (size->size_bytes > kMaxUnaskedBackupBytes && !takes_large) {
+    } else if (size->size_bytes > kMaxUnaskedBackupBytes && !takes_large(*copy)) {
       undecided.push_back(part_for({copy}).title() + " (" + human_size(size->size_bytes) +
                           "); choose with " + label_command(tables_, *copy, "true") +
                           ", or with false");
     } else {
-      sizes_[copy->id] = *size;
+      for (const std::string& path : std::exchange((sizes_[copy->id] = *size).network_mounts, {})) {
+        VolumeCopy inner = *copy;
+        inner.name = path;
+        list_omitted(inner, "it is on a file server");
+      }
       directories.push_back(copy);
     }
   }
@@ -146,6 +176,19 @@ uint64_t ClusterVolumes::growth_bytes(const VolumeCopy& copy) const {
              : bytes - std::min(bytes, saved->directory->size_bytes);
 }
 
+// Returns the size of the volumes that are yet to be saved together with directories, unless the base has them.
+uint64_t ClusterVolumes::new_volume_bytes(const std::vector<Copies>& groups) {
+  if (!selection_.room_bytes) return 0;
+  uint64_t bytes = 0;
+  for (const Copies& group : groups) {
+    for (const state::Ref<VolumeCopy>& copy : group) {
+      if (!copy->has_options && base_part_of(*copy) == 0)
+        bytes += measure({copy}).value_or({}).size_bytes;
+    }
+  }
+  return bytes;
+}
+
 Status ClusterVolumes::note_lack_of_room(const state::Ref<VolumeCopy>& copy) {
   const Part part = part_for({copy});
   const std::string why = "its " + human_size(sizes_.at(copy->id).size_bytes) +
@@ -158,10 +201,10 @@ Status ClusterVolumes::note_lack_of_room(const state::Ref<VolumeCopy>& copy) {
 }
 
 // The small ones come first, so that a database on a second disk never gives way to films.
-Status ClusterVolumes::keep_those_that_fit(Copies& directories) {
+Status ClusterVolumes::keep_those_that_fit(Copies& directories, uint64_t volume_bytes) {
   std::ranges::stable_sort(directories, {},
                            [this](const auto& copy) { return growth_bytes(*copy); });
-  uint64_t budget_bytes = room_bytes() - std::min(room_bytes(), reserved_bytes_);
+  uint64_t budget_bytes = room_bytes() - std::min(room_bytes(), reserved_bytes_ + volume_bytes);
   for (const state::Ref<VolumeCopy>& copy : std::exchange(directories, {})) {
     if (growth_bytes(*copy) > budget_bytes) {
       ES_CHECK(note_lack_of_room(copy));
@@ -173,26 +216,54 @@ Status ClusterVolumes::keep_those_that_fit(Copies& directories) {
   return {};
 }
 
-// A task's directories and volumes are of one instant, unless the room runs out while they are read.
+// A task's directories and volumes are of one instant, unless that fails. A directory must then not keep the
+// rest out of the backup.
 Status ClusterVolumes::copy_with_directories(const Copies& group) {
-  const size_t first = out_.parts().size();
   ES_CHECK(copy_group(group));
-  Copies ordinary;
-  for (const state::Ref<VolumeCopy>& copy : group) {
-    const auto has_it = [&](const ListedPart& listed) {
-      return listed.end.is_sound() &&
-             std::ranges::count(listed.part.volumes, copy->name, &SavedVolume::name) > 0;
-    };
-    if (!copy->has_options)
-      ordinary.push_back(copy);
-    else if (has_overflowed_)
-      ES_CHECK(note_lack_of_room(copy));
-    else if (std::ranges::any_of(std::span(out_.parts()).subspan(first), has_it))
-      outcome_.saved.push_back(copy->id);
+  const ListedPart& last = out_.parts().back();
+  Copies members = group;
+  std::erase_if(members, [&](const state::Ref<VolumeCopy>& copy) {
+    return std::ranges::count(last.part.volumes, copy->name, &SavedVolume::name) == 0;
+  });
+  if (std::exchange(has_overflowed_, false)) return leave_directories_out(members);
+  if (!last.end.error.empty()) return copy_apart(std::move(members));
+  for (const state::Ref<VolumeCopy>& copy : members) {
+    if (!copy->has_options || !last.end.is_sound()) continue;
+    if (!is_global(*copy)) outcome_.saved.push_back(copy->id);
+    if (sizes_.at(copy->id).is_on_backups_disk) outcome_.on_its_disk.push_back(copy->name);
   }
-  if (!std::exchange(has_overflowed_, false)) return {};
-  outcome_.lacking_room.insert(out_.parts()[first].part.title());
-  return ordinary.empty() ? Status() : copy_group(ordinary);
+  return {};
+}
+
+// The error of the group does not say which member is at fault. If all others can be saved, it is the last
+// directory, and the failed part stays as its record.
+Status ClusterVolumes::copy_apart(Copies group) {
+  const auto directories =
+      std::ranges::stable_partition(group, std::not_fn(&VolumeCopy::has_options));
+  if (directories.empty() || group.size() == 1) return {};
+  std::ranges::stable_partition(directories, std::not_fn(&VolumeCopy::is_host_path));
+  const size_t first = out_.parts().size();
+  if (directories.size() < group.size()) ES_CHECK(copy_group({group.begin(), directories.begin()}));
+  for (const state::Ref<VolumeCopy>& copy : directories) {
+    const bool is_fault_found =
+        std::ranges::any_of(std::span(out_.parts()).subspan(first),
+                            [](const ListedPart& listed) { return !listed.end.error.empty(); });
+    if (copy != group.back() || is_fault_found) ES_CHECK(copy_with_directories({copy}));
+  }
+  return {};
+}
+
+// The volumes come first, so that the part that has overflowed names only directories in the end.
+Status ClusterVolumes::leave_directories_out(const Copies& group) {
+  const size_t overflowed = out_.parts().size() - 1;
+  Copies ordinary = group;
+  std::erase_if(ordinary, [](const state::Ref<VolumeCopy>& copy) { return copy->has_options; });
+  if (!ordinary.empty()) ES_CHECK(copy_group(ordinary));
+  for (const state::Ref<VolumeCopy>& copy : group) {
+    if (copy->has_options) ES_CHECK(note_lack_of_room(copy));
+  }
+  outcome_.lacking_room.insert(out_.parts()[overflowed].part.title());
+  return {};
 }
 
 // The directories come last, and leave room for two more files with all else. So they never cost the
@@ -220,7 +291,7 @@ Result<DirectoryOutcome> ClusterVolumes::copy_all(uint64_t first_room_bytes) {
   ES_CHECK(copy_ordinary_groups());
   reserved_bytes_ =
       kMinReservedBytes + 2 * (first_room_bytes - std::min(first_room_bytes, room_bytes()));
-  ES_CHECK(keep_those_that_fit(directories));
+  ES_CHECK(keep_those_that_fit(directories, new_volume_bytes(groups)));
   ES_CHECK(copy_ordinary_groups());
   std::erase_if(groups, [](const Copies& group) { return group.empty(); });
   std::ranges::stable_sort(groups, {}, [this](const Copies& group) {
@@ -250,7 +321,11 @@ uint32_t ClusterVolumes::base_part_of(const VolumeCopy& copy) const {
     if (listed.part.kind != PartKind::kVolumes || !listed.end.ranges.contains(copy.name)) continue;
     if (listed.part.node == copy.node_id) return number;
     const auto earlier = state::copy_on(state::Draft(tables_), copy.name, listed.part.node);
-    const bool has_left = !earlier || earlier->state == CopyState::kAbandoned;
+    const auto is_that_one = [&](const state::Ref<VolumeCopy>& one) {
+      return one->name == copy.name && one->node_id == listed.part.node;
+    };
+    const bool has_left = earlier ? earlier->state == CopyState::kAbandoned
+                                  : std::ranges::none_of(global_directories_, is_that_one);
     if (found == 0 && has_left && copy.state == CopyState::kBound) found = number;
   }
   return found;

@@ -1,6 +1,7 @@
 #pragma once
 // Adds the volumes of a running cluster to a backup, each group as of one instant.
 
+#include "core/state/host_mounts.h"
 #include "core/state/tables.h"
 #include "services/client/backup/backup_reader.h"
 #include "services/client/backup/backup_source.h"
@@ -29,18 +30,27 @@ class ClusterVolumes {
   using Copies = std::vector<state::Ref<VolumeCopy>>;
 
   Copies choose_copies() const;
+  // Returns true for one of state::global_directories().
+  bool is_global(const VolumeCopy& copy) const {
+    return !tables_.rows<VolumeCopy>().contains(copy.id);
+  }
   void list_omitted(const VolumeCopy& copy, const std::string& why) const;
   uint64_t room_bytes() const {
     return selection_.room_bytes ? selection_.room_bytes() : UINT64_MAX;
   }
   std::string backups_directory_on(NodeId node) const;
   Result<schema::DirectorySize> measure(const Copies& one);
+  std::string why_not_reached(const VolumeCopy& copy, const Error& error) const;
+  bool takes_large(const VolumeCopy& copy) const;
   uint64_t growth_bytes(const VolumeCopy& copy) const;
+  uint64_t new_volume_bytes(const std::vector<Copies>& groups);
   // Both remove from `directories` what the file will not have.
   Status measure_all(Copies& directories);
-  Status keep_those_that_fit(Copies& directories);
+  Status keep_those_that_fit(Copies& directories, uint64_t volume_bytes);
   Status note_lack_of_room(const state::Ref<VolumeCopy>& copy);
   Status copy_with_directories(const Copies& group);
+  Status copy_apart(Copies group);
+  Status leave_directories_out(const Copies& group);
   Part part_for(const Copies& group) const;
   uint32_t base_part_of(const VolumeCopy& copy) const;
   // Returns the volume as its node has it.
@@ -57,6 +67,7 @@ class ClusterVolumes {
   const Selection& selection_;
   BackupReader* const base_;
   BackupWriter& out_;
+  const Copies global_directories_ = state::global_directories(state::Draft(tables_));
   std::map<VolumeCopyId, schema::DirectorySize> sizes_;
   uint64_t reserved_bytes_ = 0;  // No directory may take this much of the room.
   bool has_overflowed_ = false;  // The last snapshot has reached that reserve.

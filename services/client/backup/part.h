@@ -154,19 +154,21 @@ struct ListedPart {
   bool operator==(const ListedPart&) const = default;
 };
 
-// Call this after each part. If the part before it has failed, that then lacks only the volumes which the
-// last one does not have.
+// Call this after each part. A failed part of a group is followed by attempts with fewer of its volumes, and
+// then lacks only those which these do not have. It always keeps one.
 inline void note_second_attempt(std::vector<ListedPart>& parts) {
-  if (parts.size() < 2) return;
-  const Part& last = parts.back().part;
-  ListedPart& failed = parts[parts.size() - 2];
-  if (failed.end.error.empty() || failed.part.node != last.node ||
-      failed.part.volumes.size() <= last.volumes.size())
-    return;
-  failed.part.name.clear();
-  for (SavedVolume& volume : std::exchange(failed.part.volumes, {})) {
-    if (std::ranges::count(last.volumes, volume.name, &SavedVolume::name) == 0)
-      failed.part.add_volume(std::move(volume));
+  constexpr size_t kMaxAttempts = 256;  // A group has at most half as many volumes.
+  for (size_t back = 1; back < std::min(parts.size(), kMaxAttempts); ++back) {
+    const ListedPart& last = parts.back();
+    ListedPart& failed = parts[parts.size() - 1 - back];
+    if (failed.part.node != last.part.node || (back > 1 && !last.end.error.empty())) return;
+    if (failed.end.error.empty() || failed.part.volumes.size() <= last.part.volumes.size())
+      continue;
+    failed.part.name.clear();
+    for (SavedVolume& volume : std::exchange(failed.part.volumes, {})) {
+      if (std::ranges::count(last.part.volumes, volume.name, &SavedVolume::name) == 0)
+        failed.part.add_volume(std::move(volume));
+    }
   }
 }
 

@@ -151,6 +151,7 @@ class Restorer {
 
  private:
   Status replace_lost_nodes();
+  Status stand_in_for_only_lost_node(const Json& info);
   void advise_role(const Node& old, const Json& node) const;
   Status restore_part(const ListedPart& listed);
   Status finish(const Cluster& cluster);
@@ -173,6 +174,7 @@ class Restorer {
   Status use_newer_mirror(const ListedVolume& volume, const schema::RestorePlan& plan);
   Status restore_images(const ListedPart& listed);
   Status restore_volume(const ListedVolume& volume);
+  Status restore_global_directory(const ListedVolume& volume);
   Status import_beside(const ListedVolume& volume, const std::string& reason);
   // Returns the failure to restore `title`, unless the restore keeps going.
   Status check_restored(const std::string& title, const Status& restored) const;
@@ -183,9 +185,10 @@ class Restorer {
   const state::Tables& tables_;        // of the backup
   const state::ImageCatalog catalog_;  // likewise
   BackupReader& file_;
-  const bool has_finished_;    // an earlier run has, so only the volumes that wait are left
-  Status read_;                // of the file
-  std::set<NodeId> replaced_;  // the nodes of the backup whose names new boards have
+  const bool has_finished_;  // an earlier run has, so only the volumes that wait are left
+  Status read_;              // of the file
+  std::map<NodeId, std::string>
+      successors_;  // the IDs of the new boards, by those of the lost ones
   std::map<NodeId, std::map<std::string, int64_t>> size_bytes_;  // of the volumes of lost nodes
   std::set<std::string> awaited_boards_;                         // those whose volumes wait
   bool has_found_work_ = false;
@@ -323,8 +326,7 @@ Status Restorer::replace_lost_nodes() {
                                         json::write(schema::LostNode{name, old->spec.labels}));
     if (!replaced.ok() && replaced.error().code == Errc::kNotFound) continue;
     ES_CHECK(replaced);
-    replaced_.insert(id);
-    const std::string new_id = text_at(*replaced, "/ID");
+    const std::string& new_id = successors_[id] = text_at(*replaced, "/ID");
     if (new_id == text_at(info, "/Swarm/NodeID")) continue;
     has_found_work_ = true;
     say("The new board " + name + " has the name and the labels of the old one.");
@@ -334,6 +336,25 @@ Status Restorer::replace_lost_nodes() {
       say("If the old one is gone for good, run `edgeswarm node rm " +
           text_at(*lost, "/Description/Hostname") + "`.");
   }
+  return stand_in_for_only_lost_node(info);
+}
+
+// If only one board is lost, a manager with a new name can be meant for no other. So it gets what belongs to
+// that board: the directories of global services, and the stacks that run in place. It gets no labels.
+Status Restorer::stand_in_for_only_lost_node(const Json& info) {
+  ES_TRY(const auto status, read_as<schema::RestoreProgress>(engine().get(kRestoreTarget)));
+  std::vector<NodeId> lost;
+  for (const auto& [id, old] : tables_.rows<Node>()) {
+    if (std::ranges::count(status.confirmed, old->description.hostname) == 0) lost.push_back(id);
+  }
+  if (lost.size() != 1 || !successors_.empty()) return {};
+  if (!has_finished_) {
+    const auto replaced = engine().post(kRestoreTarget + ("/nodes/" + lost[0].to_string()),
+                                        json::write(schema::LostNode{text_at(info, "/Name"), {}}));
+    if (!replaced.ok())
+      return replaced.error().code == Errc::kNotFound ? Status() : replaced.error();
+  }
+  successors_[lost[0]] = text_at(info, "/Swarm/NodeID");
   return {};
 }
 
@@ -377,8 +398,26 @@ void Restorer::note_waiting(const ListedVolume& volume, const std::string& reaso
   warn(volume.title() + " waits for a board: " + reason);
 }
 
+// No row says whether an earlier run has restored it. So a later run fills only an empty directory, and makes
+// no further copy.
+Status Restorer::restore_global_directory(const ListedVolume& volume) {
+  const Part& part = volume.listed.part;
+  const auto successor = successors_.find(part.node);
+  if (successor == successors_.end())
+    return import_beside(volume, "it belongs to its board; if that is lost, join a new one named " +
+                                     part.hostname + ", and run this command again");
+  RestoreSource source = source_of(volume);
+  if (has_finished_) source.place->beside.clear();
+  ES_TRY(const std::string note, import_source(endpoint_, source, source.name, successor->second));
+  has_found_work_ = has_found_work_ || note.empty();
+  say(note.empty() ? "Restored " + volume.title() + "."
+                   : "On " + part.hostname + ", " + note + ".");
+  return {};
+}
+
 Status Restorer::restore_volume(const ListedVolume& volume) {
   const Part& part = volume.listed.part;
+  if (is_global_directory(tables_, part, volume.saved)) return restore_global_directory(volume);
   if (volume.saved.is_bind && !volume.saved.directory)
     return import_beside(volume, "copy it to its directory yourself");
   const auto plan = plan_volume(volume);
@@ -488,7 +527,14 @@ Status Restorer::restore_part(const ListedPart& listed) {
   survivors_.clear();
   for (const SavedVolume& saved : listed.part.volumes) {
     const ListedVolume volume{listed, saved};
-    ES_CHECK(check_restored(volume.title(), restore_volume(volume)));
+    const Status restored = restore_volume(volume);
+    // A directory is on a disk of the user, which must not keep all other services from starting.
+    if (!restored.ok() && saved.is_bind && read_.ok() && !options_.keeps_going) {
+      has_found_work_ = true;
+      note_waiting(volume, restored.error().message);
+    } else {
+      ES_CHECK(check_restored(volume.title(), restored));
+    }
   }
   if (!imported_beside_.empty())
     say("To use the backup's, run `edgeswarm volume restore --from-volume" +
@@ -496,10 +542,10 @@ Status Restorer::restore_part(const ListedPart& listed) {
   for (const auto& [node, sources] : std::exchange(outdated_, {}))
     ES_CHECK(check_restored(listed.part.title(), begin_replacements(endpoint_, sources, node)));
   if (!has_finished_ && !survivors_.empty() &&
-      std::ssize(survivors_) <
-          std::ranges::count_if(listed.part.volumes, [](const SavedVolume& one) {
-            return !one.is_bind || one.directory;
-          }))
+      std::ssize(
+          survivors_) < std::ranges::count_if(listed.part.volumes, [&](const SavedVolume& one) {
+        return (!one.is_bind || one.directory) && !is_global_directory(tables_, listed.part, one);
+      }))
     warn(listed.part.title() +
          " are now of different times; for those of the backup, run "
          "`edgeswarm volume restore` with this file and all of them");
@@ -561,7 +607,7 @@ Status Restorer::run() {
   ES_CHECK(await_survivors());
   ES_CHECK(replace_lost_nodes());
   std::ranges::stable_partition(
-      volumes, [&](const ListedPart* listed) { return replaced_.contains(listed->part.node); });
+      volumes, [&](const ListedPart* listed) { return successors_.contains(listed->part.node); });
   for (const ListedPart* listed : volumes) ES_CHECK(restore_part(*listed));
   if (!has_finished_)
     ES_CHECK(finish(*tables_.cluster()));

@@ -4,6 +4,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/state/host_mounts.h"
 #include "core/state/volume_bindings.h"
 #include "services/client/console/human.h"
 #include "services/client/console/inspect.h"
@@ -57,7 +58,9 @@ std::string summary_text(const Console& console, const BackupReader& file,
     }
   }
   const state::Draft draft(tables);
-  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+  std::vector<state::Ref<VolumeCopy>> copies = draft.all<VolumeCopy>();
+  std::ranges::move(state::global_directories(draft), std::back_inserter(copies));
+  for (const state::Ref<VolumeCopy>& copy : copies) {
     const auto has_it = [&, &one = *copy](const ListedPart& listed) {
       return listed.part.node == one.node_id &&
              std::ranges::count(listed.part.volumes, one.name, &SavedVolume::name) > 0;
@@ -66,6 +69,8 @@ std::string summary_text(const Console& console, const BackupReader& file,
         std::ranges::none_of(file.parts(), has_it))
       table.rows.push_back({"volume", copy->name, state::hostname_of(draft, *copy), "left out"});
   }
+  for (const state::OmittedMount& mount : state::omitted_mounts(draft))
+    table.rows.push_back({"mount", mount.path, joined_with(mount.hostnames, ", "), "left out"});
   const Part& first = file.parts().front().part;
   return name_lines("Cluster", {tables.cluster()->id.to_string()}) +
          name_lines("Created", {json::rfc3339(first.read_at) + " (" +
@@ -102,6 +107,14 @@ std::string omitted_text(const state::Tables& tables, const VolumeCopy& copy,
                          const std::string& why) {
   return "Not in the backup: " + copy.title() + " of " +
          state::hostname_of(state::Draft(tables), copy) + "; " + why + ".";
+}
+
+std::vector<std::string> omitted_mount_texts(const state::Tables& tables) {
+  std::vector<std::string> texts;
+  for (const state::OmittedMount& mount : state::omitted_mounts(state::Draft(tables)))
+    texts.push_back("Not in the backup: " + mount.path + (mount.hostnames.empty() ? "" : " of ") +
+                    joined_with(mount.hostnames, ", ") + "; " + mount.why + ".");
+  return texts;
 }
 
 std::string paragraph(const Console& console, const std::string& text) {

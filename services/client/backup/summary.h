@@ -25,6 +25,8 @@ bool is_worth_listing(const state::Draft& draft, const VolumeCopy& copy);
 // One sentence about a copy that a backup leaves out on purpose.
 std::string omitted_text(const state::Tables& tables, const VolumeCopy& copy,
                          const std::string& why);
+// One such sentence for each of state::omitted_mounts().
+std::vector<std::string> omitted_mount_texts(const state::Tables& tables);
 
 // Makes untrusted text printable, and wraps it if there is a terminal. Ends with a line feed.
 std::string paragraph(const Console& console, const std::string& text);

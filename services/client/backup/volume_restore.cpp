@@ -5,6 +5,7 @@
 #include "core/base/ascii.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/state/volume_bindings.h"
 #include "platform/linux/crypto/random.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/document.h"
@@ -130,6 +131,10 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
   for (const RestoreSource& source : sources) {
     if (std::ranges::count(sources, source.name, &RestoreSource::name) > 1)
       return invalid("volume " + source.name + " is named twice; name it once");
+    if (!source.board.empty()) {
+      imports.push_back({&source, source.name, node.empty() ? source.board : node});
+      continue;
+    }
     ES_TRY(const auto copy, copy_to_replace(endpoint, source.name, node));
     const std::string id = VolumeCopyId::draw(random).to_string();
     if (copy && is_lost(endpoint, *copy))
@@ -156,7 +161,10 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
 }
 
 Status run_import(const std::string& endpoint, const RestoreImport& planned) {
-  ES_CHECK(import_source(endpoint, *planned.source, planned.name, planned.node));
+  ES_TRY(const std::string note,
+         import_source(endpoint, *planned.source, planned.name, planned.node));
+  // No node reports a host directory that ties no task.
+  if (planned.name.starts_with('/')) return note.empty() ? Status() : conflict(note);
   return await_volume(endpoint, planned.name);
 }
 
@@ -210,6 +218,11 @@ std::string other_name_of(const Part& part, const SavedVolume& saved, const char
     name.insert(0, "directory");
   }
   return name + mark + short_id(part.node.to_string());
+}
+
+bool is_global_directory(const state::Tables& tables, const Part& part, const SavedVolume& saved) {
+  return saved.name.starts_with('/') && saved.directory &&
+         !state::copy_on(state::Draft(tables), saved.name, part.node);
 }
 
 std::optional<schema::DirectoryPlace> place_of(const state::Tables& tables, const Part& part,
@@ -289,7 +302,7 @@ Status restore_volumes(const Console& console, const std::string& endpoint,
             EngineClient(endpoint).remove("/volumes/" + path_escape(replacement)).ok());
       return imported;
     }
-    if (planned.lost) continue;
+    if (planned.lost || !planned.source->board.empty()) continue;
     std::string place = planned.node.empty() ? "the node that was asked" : "the node of the others";
     if (!node.empty()) place = node;
     if (planned.creates())

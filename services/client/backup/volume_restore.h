@@ -30,8 +30,12 @@ struct RestoreSource {
   std::function<Result<std::unique_ptr<layers::ByteSource>>()> open_archive;
   CopyRecord record = {};  // for a volume that must be created
   std::optional<schema::DirectoryPlace> place =
-      {};  // for a host directory, and for such a volume with o=bind
+      {};                  // for a host directory, and for such a volume with o=bind
+  std::string board = {};  // for the directory of a global service: the host name of its board
 };
+
+// Returns true for the host directory of a global service, of which `tables`, those of the backup, have no row.
+bool is_global_directory(const state::Tables& tables, const Part& part, const SavedVolume& saved);
 
 // Returns nothing for an ordinary volume, and if the backup does not say where the files belong. `tables`
 // are those of the backup.

@@ -100,8 +100,22 @@ void check_site_backup(Report& report, const schema::Overview& overview) {
           ? "it lacks the volumes; schedule it again without --no-volumes"
           : "the last one lacks " + joined_with(too_new, ", ") + "; run `edgeswarm backup run`";
   const std::string place = !backup ? "" : "to " + backup->directory + " on " + backup->node;
-  if (!error.empty() || left_out.empty()) return report.add_result("backup", error, place);
-  report.add_note("backup", place + ", but without " + joined_with(left_out, ", "));
+  if (!error.empty()) return report.add_result("backup", error, place);
+  const std::string shared = joined_with(backup->data_on_its_disk, ", ");
+  if (!shared.empty() && backup->copied_by.empty())
+    return report.add_result("backup",
+                             "the only backups, in " + backup->directory + " on " + backup->node +
+                                 ", are on the same disk as data without a mirror: " + shared +
+                                 "; schedule them to another disk, see `edgeswarm backup schedule "
+                                 "--help`, or copy them off the site",
+                             place);
+  std::vector<std::string> caveats;
+  if (!left_out.empty()) caveats.push_back("without " + joined_with(left_out, ", "));
+  if (!shared.empty())
+    caveats.push_back("on the same disk as " + shared + ", so only what job " + backup->copied_by +
+                      " copies would outlast that disk");
+  if (caveats.empty()) return report.add_result("backup", "", place);
+  report.add_note("backup", place + ", but " + joined_with(caveats, ", and "));
 }
 
 std::string lost_data_text(const schema::Overview& overview, const schema::VolumeOverview& volume) {

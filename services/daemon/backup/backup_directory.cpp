@@ -16,6 +16,7 @@
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/layers/checksum.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
@@ -61,7 +62,33 @@ Result<bool> has_valid_checksum(int file, uint64_t size_bytes,
   return stored.ok() && read_big_endian(*stored) == checksum.value();
 }
 
+Status ignore_progress() { return {}; }
+
+// Nothing can be restored with such a file. It stays if it is the only one, for whoever can repair it.
+std::vector<BackupFile> damaged_full_files(const std::vector<BackupFile>& files) {
+  std::vector<BackupFile> damaged;
+  bool has_other = false;
+  for (const BackupFile& file : files) {
+    if (file.is_sound == false)
+      damaged.push_back(file);
+    else
+      has_other = has_other || file.base == 0;
+  }
+  return has_other ? damaged : std::vector<BackupFile>();
+}
+
 }  // namespace
+
+std::vector<BackupFile> BackupDirectory::Retention::removable(
+    const std::vector<BackupFile>& files) const {
+  return removable_files(files, expired_files(files, keep, keep_incomplete), kept_full_files);
+}
+
+std::vector<BackupFile> BackupDirectory::Retention::removable_at_best(
+    std::vector<BackupFile> files) const {
+  for (BackupFile& file : files) file.is_sound = file.is_sound.value_or(true);
+  return removable(files);
+}
 
 BackupDirectory::BackupDirectory(wire::BackupDestination destination, OnRemoved on_removed)
     : destination_(std::move(destination)),
@@ -125,44 +152,103 @@ Status BackupDirectory::create(const std::string& data_dir) {
   const std::string& path = destination_.spec.directory;
   ES_CHECK(open_directory());
   ES_CHECK(check_disk(data_dir));
+  is_on_volumes_disk_ = os::share_a_disk(path, data_dir + "/volumes");
   ES_CHECK(remove(partial_name_));  // a power cut may have left it
   file_ = os::FileHandle(
       openat(directory_.get(), partial_name_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   return file_ ? Status() : os::os_error("cannot create a file in " + path);
 }
 
-Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status()>& on_progress) {
-  ES_TRY(const std::vector<BackupFile> files, list());
-  const std::optional<BackupFile> base = current_base(files);
-  const uint32_t last_base = files.empty() ? 0 : files.back().base;
-  if (last_base != 0 && std::ranges::count(files, last_base, &BackupFile::number) == 0)
-    return wire::BackupOffer{.warning =
-                                 "the base of " + prefix_ + files.back().name() + " is missing"};
-  if (!base) return wire::BackupOffer();
-  // Until somebody comes, a further difference is better than a full file that fails each night.
-  const bool has_room =
-      os::check_room(os::disk_space(file_.get()), base->size_bytes, 0, Room::kLow).ok();
-  if (has_room && is_full_file_due(files)) return wire::BackupOffer();
-  const std::string name = prefix_ + base->name();
-  os::FileHandle file(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
-  const bool is_checked = !file || base->size_bytes <= kMaxAlwaysCheckedBytes ||
-                          (files.back().number + 1 - base->number) % kRunsPerCheck == 0;
-  ES_TRY(const bool is_sound,
-         is_checked ? has_valid_checksum(file.get(), base->size_bytes, on_progress) : true);
-  if (!is_sound)
-    return wire::BackupOffer{.warning =
-                                 "the base " + name +
-                                 " is damaged, and the files that need it cannot be restored"};
-  base_ = std::move(file);
-  base_number_ = base->number;
-  return wire::BackupOffer{.base = name,
-                           .base_bytes = base->size_bytes,
-                           .warning = has_room ? ""
-                                               : "the disk has no room for another full file, so "
-                                                 "the differences keep growing; use a larger one"};
+os::FileHandle BackupDirectory::open_stored(const BackupFile& file) const {
+  const std::string name = prefix_ + file.name();
+  return os::FileHandle(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
 }
 
-uint64_t BackupDirectory::room_bytes() const { return os::disk_space(file_.get()).spare_bytes(); }
+Status BackupDirectory::check(BackupFile& file, const OnProgress& on_progress) {
+  if (!is_sound_.contains(file.number)) {
+    ES_TRY(const bool is_sound,
+           has_valid_checksum(open_stored(file).get(), file.size_bytes, on_progress));
+    is_sound_[file.number] = is_sound;
+  }
+  file.is_sound = is_sound_.at(file.number);
+  return {};
+}
+
+Status BackupDirectory::check_successors(std::vector<BackupFile>& files, const Retention& retention,
+                                         uint64_t max_bytes, const OnProgress& on_progress) {
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    if (file->base != 0 || file->is_sound.has_value() || file->size_bytes > max_bytes) continue;
+    if (retention.removable(files).size() >= retention.removable_at_best(files).size()) break;
+    ES_CHECK(check(*file, on_progress));
+  }
+  return {};
+}
+
+DiskSpace BackupDirectory::space_at_best(const std::vector<BackupFile>& files) const {
+  std::map<uint32_t, uint64_t> freed;
+  for (const auto& some : {on_full_disk().removable_at_best(files), damaged_full_files(files)}) {
+    for (const BackupFile& file : some) freed[file.number] = file.size_bytes;
+  }
+  DiskSpace space = os::disk_space(file_.get());
+  for (const auto& [number, bytes] : freed) space.available_bytes += static_cast<int64_t>(bytes);
+  return space;
+}
+
+Result<wire::BackupOffer> BackupDirectory::make_offer(const OnProgress& on_progress) {
+  ES_TRY(std::vector<BackupFile> files, list());
+  number_ = files.empty() ? 1 : files.back().number + 1;
+  std::optional<BackupFile> base = current_base(files);
+  const uint64_t full_bytes = base ? base->size_bytes : 0;
+  // Until somebody comes, a further difference is better than a full file that fails each night.
+  const bool has_room = os::check_room(space_at_best(files), full_bytes, 0, Room::kLow).ok();
+  const bool is_full = !base || (has_room && is_full_file_due(files));
+  files.push_back({number_, {}, is_full ? 0 : base->number, 0, 0, destination_.is_manual, true});
+  const uint32_t count = destination_.spec.keep;
+  ES_CHECK(check_successors(files, {count, count, kKeptFullFiles}, UINT64_MAX, on_progress));
+  files.pop_back();
+  if (is_full && !os::check_room(os::disk_space(file_.get()), full_bytes, 0, Room::kLow).ok())
+    ES_CHECK(check_successors(files, on_full_disk(), UINT64_MAX, on_progress));
+  const bool is_check_due =
+      !is_full && (full_bytes <= kMaxAlwaysCheckedBytes ||
+                   (number_ - base->number) % kRunsPerCheck == 0 || !open_stored(*base));
+  if (base && (is_check_due || is_sound_.contains(base->number)))
+    ES_CHECK(check(*base, on_progress));
+
+  ES_TRY(files, list());
+  wire::BackupOffer offer{.room_bytes = space_at_best(files).spare_bytes(),
+                          .is_on_volumes_disk = is_on_volumes_disk_};
+  if (!base && !files.empty()) {
+    offer.warning = "the base of " + prefix_ + files.back().name() + " is missing";
+  } else if (base && base->is_sound == false) {
+    offer.warning = "the base " + prefix_ + base->name() +
+                    " is damaged, and the files that need it cannot be restored";
+  } else if (!is_full) {
+    base_ = open_stored(*base);
+    base_number_ = base->number;
+    offer.base = prefix_ + base->name();
+    offer.base_bytes = base->size_bytes;
+    offer.is_base_checked = base->is_sound.has_value();
+    if (!has_room)
+      offer.warning =
+          "the disk has no room for another full file, so the differences keep growing; use a "
+          "larger one";
+  }
+  return offer;
+}
+
+// Otherwise, the spare full file or those of failed runs could take the room of the next backup for ever.
+Status BackupDirectory::make_room(uint64_t bytes) {
+  ES_TRY(std::vector<BackupFile> files, list());
+  ES_CHECK(check_successors(files, on_full_disk(), UINT64_MAX, ignore_progress));
+  if (const auto base = std::ranges::find(files, base_number_, &BackupFile::number);
+      base != files.end() && base->is_sound == false)
+    return corrupt("the disk is full, and the base " + prefix_ + base->name() +
+                   " is damaged; remove that file");
+  ES_CHECK(remove_all(on_full_disk().removable(files)));
+  if (os::check_room(os::disk_space(file_.get()), bytes, 0, Room::kLow).ok()) return {};
+  ES_TRY(files, list());
+  return remove_all(damaged_full_files(files));
+}
 
 Status BackupDirectory::append(std::string_view bytes) {
   is_synced_ = false;
@@ -171,8 +257,7 @@ Status BackupDirectory::append(std::string_view bytes) {
     return os::check_room(os::disk_space(file_.get()), bytes.size(), 0, Room::kLow);
   };
   if (!check_room().ok()) {
-    // Otherwise, the files of failed runs could take the room of the next complete one for ever.
-    ES_CHECK(remove_expired(destination_.spec.keep, 1));
+    ES_CHECK(make_room(bytes.size()));
     if (const Status room = check_room(); !room.ok())
       return over_limit(room.error().message + ", and lower --keep");
   }
@@ -202,6 +287,8 @@ Result<std::vector<BackupFile>> BackupDirectory::list() const {
     if (!file) continue;
     if (struct stat info{}; fstatat(directory_.get(), entry->d_name, &info, 0) == 0)
       file->size_bytes = static_cast<uint64_t>(info.st_size);
+    if (const auto checked = is_sound_.find(file->number); checked != is_sound_.end())
+      file->is_sound = checked->second;
     files.push_back(*std::move(file));
   }
   if (errno != 0) return os::os_error("cannot list " + destination_.spec.directory);
@@ -226,9 +313,8 @@ Status BackupDirectory::remove(const std::string& name) const {
   return os::os_error("cannot remove " + name);
 }
 
-Status BackupDirectory::remove_expired(uint32_t keep, uint32_t keep_incomplete) const {
-  ES_TRY(const std::vector<BackupFile> files, list());
-  for (const BackupFile& file : expired_files(files, keep, keep_incomplete)) {
+Status BackupDirectory::remove_all(const std::vector<BackupFile>& files) const {
+  for (const BackupFile& file : files) {
     ES_CHECK(remove(prefix_ + file.name()));
     ES_CHECK(sync());
     on_removed_(prefix_ + file.name());
@@ -237,19 +323,24 @@ Status BackupDirectory::remove_expired(uint32_t keep, uint32_t keep_incomplete) 
 }
 
 Result<std::string> BackupDirectory::keep(const wire::BackupKeep& request) {
-  ES_TRY(const std::vector<BackupFile> files, list());
+  ES_TRY(std::vector<BackupFile> files, list());
   if (request.is_differential && std::ranges::count(files, base_number_, &BackupFile::number) == 0)
     return invalid("the base was removed meanwhile");
   base_ = {};  // a file system in user space would only hide a file that is still open
-  const BackupFile file{files.empty() ? 1 : files.back().number + 1,
+  const BackupFile file{std::max(number_, files.empty() ? 1 : files.back().number + 1),
                         compact_time(destination_.started_at),
                         request.is_differential ? base_number_ : 0,
                         request.gaps,
                         0,
                         destination_.is_manual};
   ES_CHECK(rename_to(prefix_ + file.name()));
+  files.push_back(file);
+  files.back().is_sound = true;  // The leader has read it back.
   const uint32_t count = destination_.spec.keep;
-  ES_CHECK(remove_expired(request.gaps == 0 ? count : UINT32_MAX, count));
+  const Retention retention{request.gaps == 0 ? count : UINT32_MAX, count, kKeptFullFiles};
+  // The leader waits for the name, so a large file that make_offer() has not foreseen waits for the next run.
+  ES_CHECK(check_successors(files, retention, kMaxAlwaysCheckedBytes, ignore_progress));
+  ES_CHECK(remove_all(retention.removable(files)));
   return prefix_ + file.name();
 }
 

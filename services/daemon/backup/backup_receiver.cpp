@@ -41,8 +41,7 @@ Result<std::string> receive_backup(const os::MessageSocket& manager,
   const auto report_progress = [&] {
     return manager.send(wire::encode(wire::BackupOffer{.is_checking = true}));
   };
-  ES_TRY(wire::BackupOffer offer, directory.check_base(report_progress));
-  offer.room_bytes = directory.room_bytes();
+  ES_TRY(const wire::BackupOffer offer, directory.make_offer(report_progress));
   ES_CHECK(manager.send(wire::encode(offer)));
   for (;;) {
     ES_TRY(const std::string message, manager.receive());

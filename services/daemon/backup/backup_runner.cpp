@@ -106,8 +106,12 @@ void BackupRunner::start(const BackupSchedule& due) {
   log_.info("backup started", {{"reason", due.is_requested ? "requested" : "scheduled"}});
   revision_ = due.revision;
   outcome_.reset();
-  const wire::BackupOrder order{due.spec, due.passphrase, config::socket_in(node_.settings.run_dir),
-                                node_.settings.data_dir, due.takes_large_directories};
+  const wire::BackupOrder order{due.spec,
+                                due.passphrase,
+                                config::socket_in(node_.settings.run_dir),
+                                node_.settings.data_dir,
+                                due.takes_large_directories,
+                                due.takes_large_global_directories};
   job_ = jobs_.start<BackupRun>(
       [order](const loop::Job& job) { return run_backup_process(order, job.cancellation()); },
       [this, began = node_.loop.now()](Result<BackupRun> run) {
@@ -122,16 +126,23 @@ void BackupRunner::end(Result<BackupRun> run, Duration duration) {
   // These may have come from a worker.
   identity::sanitize_text(outcome_->file);
   identity::sanitize_text(outcome_->error);
-  if (const auto cluster = node_.member.cluster_row();
-      cluster && cluster->feature_level < kAllDataLevel) {
+  const auto cluster = node_.member.cluster_row();
+  if (cluster && cluster->feature_level < kGlobalDirectoryLevel) {
+    outcome_->is_base_checked = outcome_->is_on_volumes_disk = false;
+    outcome_->directories_on_its_disk.clear();
+  }
+  if (cluster && cluster->feature_level < kAllDataLevel) {
     if (outcome_->error.empty()) outcome_->error = outcome_->left_out;
     outcome_->left_out = outcome_->undecided = {};
     outcome_->directories.clear();
   }
-  if (outcome_->error.empty())
+  if (!outcome_->error.empty())
+    log_.warn("backup failed", {{"error", outcome_->error}});
+  else if (outcome_->is_verified())
     log_.info("backup verified", {{"file", outcome_->file}, {"duration", duration}});
   else
-    log_.warn("backup failed", {{"error", outcome_->error}});
+    log_.info("backup read back, but not its base",
+              {{"file", outcome_->file}, {"duration", duration}});
   check();
 }
 

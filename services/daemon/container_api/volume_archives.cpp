@@ -300,7 +300,10 @@ Result<std::string> import_directory(const loop::Job& job, const CallPtr& call,
   ES_TRY(const bool is_restored,
          mirrors::restore_host_data(path, place.is_file, place.mount_point, archive));
   std::string note;
-  if (!is_restored) {
+  if (!is_restored && place.beside.empty()) {
+    ES_CHECK(layers::skip_all(archive));
+    note = path + " has files, which stay; `edgeswarm backup extract` gets the backup's copy";
+  } else if (!is_restored) {
     const Volume copy{place.beside, {}, {}, {}, SetAside{SetAsideReason::kRestored, path}};
     const Status imported = import_local(job, call, transfer, copy, &archive);
     ES_CHECK(layers::skip_all(archive));
@@ -335,7 +338,7 @@ Result<std::optional<schema::DirectoryPlace>> read_import_place(const api::Call&
   if (call.query("place").empty()) return std::optional<schema::DirectoryPlace>();
   ES_TRY(const Json document, json::parse(call.query("place")));
   ES_TRY(const auto place, json::read_known<schema::DirectoryPlace>(document));
-  ES_CHECK(check_volume_name(place.beside));
+  if (!place.beside.empty()) ES_CHECK(check_volume_name(place.beside));
   const Volume volume{call.argument(0), {}, place.options};
   if (volume.name.starts_with('/')) return std::optional(place);
   ES_CHECK(check_volume(volume));
@@ -399,30 +402,52 @@ Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
 }
 
 Result<schema::DirectorySize> measure_local(const loop::Job& job, const CallPtr& call,
-                                            const std::string& volumes) {
-  const Result<mirrors::HostData> data = open_directory(job, call, call->argument(0), volumes);
+                                            const Transfer& transfer, const std::string& volumes) {
+  const Result<mirrors::HostData> data = [&]() -> Result<mirrors::HostData> {
+    if (!transfer.volume.starts_with('/')) {
+      ES_TRY(const Volume volume, find_volume(job, call, transfer.volume));
+      if (volume.options.empty()) {
+        ES_TRY(layers::RootedDir root, layers::RootedDir::open(transfer.data_path));
+        return mirrors::HostData{std::move(root), false, {}};
+      }
+    }
+    return open_directory(job, call, transfer.volume, volumes);
+  }();
   if (!data.ok() && data.error().code == Errc::kUnsupported)
     return schema::DirectorySize{data.error().message, 0, false, {}};
   if (!data.ok()) return data.error();
   ES_TRY(const uint64_t bytes, mirrors::measure_tree(data->root, volumes, job.cancellation()));
-  return schema::DirectorySize{{}, bytes, data->is_file, data->mount_point};
+  return schema::DirectorySize{
+      {}, bytes, data->is_file, data->mount_point, data->is_on_backups_disk, data->network_mounts};
 }
 
+// With ?optional=1, a node that is down or refuses is no error, but the reason why no backup has the data.
 void measure_directory(const CallPtr& call) {
   ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false, true));
+  const auto omitted = [](const std::string& why) {
+    return json::write(schema::DirectorySize{why, 0, false, {}});
+  };
+  const bool is_optional = call->flag("optional") && !transfer.node.empty();
+  if (is_optional && call->cluster.liveness(transfer.node) == NodeState::kDown)
+    return call->reply(omitted("its board is down"));
   const std::string volumes =
       transfer.node.empty() ? context_of(call).runtime()->volumes().directory_of("") : "";
-  const auto work = [call, transfer, volumes](const loop::Job& job) -> Result<Json> {
+  const auto work = [=](const loop::Job& job) -> Result<Json> {
     if (transfer.node.empty()) {
-      ES_TRY(const schema::DirectorySize size, measure_local(job, call, volumes));
+      ES_TRY(const schema::DirectorySize size, measure_local(job, call, transfer, volumes));
       return json::write(size);
     }
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
-    ES_CHECK(request.send(*call, transfer.node, wire::VolumeAccess{transfer.volume}, "GET",
-                          "/edgeswarm/v1/volumes/" + http::percent_encode(transfer.volume) +
-                              "/size?node=" + transfer.node.to_string() +
-                              "&backups=" + http::percent_encode(call->query("backups")),
-                          nullptr));
+    const Status sent =
+        request.send(*call, transfer.node, wire::VolumeAccess{transfer.volume}, "GET",
+                     "/edgeswarm/v1/volumes/" + http::percent_encode(transfer.volume) +
+                         "/size?node=" + transfer.node.to_string() +
+                         "&backups=" + http::percent_encode(call->query("backups")),
+                     nullptr);
+    // The client tries again after a timeout.
+    if (!sent.ok() && is_optional && sent.error().reason != Reason::kNodeTimeout)
+      return omitted(sent.error().message);
+    ES_CHECK(sent);
     ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
     return json::parse(text);
   };

@@ -68,6 +68,7 @@ Status choose_snapshot_source(const api::Call& call, SnapshotPlan& plan) {
   std::set<std::pair<NodeId, std::string>> mirror_groups;
   for (const std::string& name : plan.volumes) {
     const state::Ref<VolumeCopy> copy = state::copy_on(draft, name, owner->id);
+    if (!copy && name.starts_with('/')) continue;  // The directory of a global service has no row.
     if (!copy || copy->state == CopyState::kAbandoned)
       return conflict("volume " + name + " has left that node meanwhile");
     if (!copy->replacement.empty()) return conflict("volume " + name + " is being restored");

@@ -9,6 +9,7 @@
 #include "core/model/unlock_key.h"
 #include "core/node/manager/replica.h"
 #include "core/state/backup_groups.h"
+#include "core/state/host_mounts.h"
 #include "core/state/image_catalog.h"
 #include "platform/linux/crypto/vault.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
@@ -198,6 +199,15 @@ Status DirectoryCopy::copy_volumes() {
       console_.warn(
           paragraph(console_, omitted_text(tables_, *copy, "it is outside the data directory")));
   }
+  std::vector<state::Ref<VolumeCopy>> outside = state::global_directories(state::Draft(tables_));
+  std::ranges::move(tables_.copies_on(self_), std::back_inserter(outside));
+  for (const state::Ref<VolumeCopy>& copy : outside) {
+    if (copy->is_host_path() && copy->node_id == self_)
+      console_.warn(
+          paragraph(console_, omitted_text(tables_, *copy, "it is outside the data directory")));
+  }
+  for (const std::string& text : omitted_mount_texts(tables_))
+    console_.warn(paragraph(console_, text));
   for (const auto& group : state::backup_groups(tables_, copies)) {
     Part part{PartKind::kVolumes, "", group.front()->node_id, group.front()->hostname,
               console_.now()};

@@ -19,8 +19,9 @@ namespace {
 
 // The longest silence of the node that stores the backup. Its disk may have to spin up, or to sync.
 constexpr Duration kDestinationTimeout = minutes(10);
-// For the error, and for the warnings. They are stored with the schedule, on the cards of all managers.
+// The texts of a run are stored with the schedule, on the cards of all managers.
 constexpr size_t kMaxRunTextBytes = 1'000;
+constexpr size_t kMaxRunWarningBytes = 4'000;  // They have a line for each mount that is left out.
 
 // The new file is read in its order, so few requests suffice. Of the base, only some parts are read.
 constexpr size_t kNewFileReadAheadBytes = 4 << 20;
@@ -61,6 +62,13 @@ class ScheduledRun {
     run.undecided = one_line(shortened(directories_.undecided, kMaxRunTextBytes));
     run.directories = directories_.saved;
     run.directories.resize(std::min(run.directories.size(), kMaxListedDirectories));
+    run.is_base_checked = base_ != nullptr && is_base_checked_;
+    run.is_on_volumes_disk = is_on_volumes_disk_;
+    size_t name_bytes = 0;
+    for (const std::string& name : directories_.on_its_disk) {
+      if (std::exchange(name_bytes, name_bytes + name.size()) < kMaxRunTextBytes / 2)
+        run.directories_on_its_disk.push_back(name);
+    }
     std::string gaps;
     for (const ListedPart& listed : *parts) {
       if (!listed.end.is_sound()) gaps += "; " + incomplete_text(listed);
@@ -96,6 +104,8 @@ class ScheduledRun {
       ES_TRY(offer, wire::decode<wire::BackupOffer>(message));
     }
     room_bytes_ = offer.room_bytes.value_or(UINT64_MAX);
+    is_base_checked_ = offer.is_base_checked;
+    is_on_volumes_disk_ = offer.is_on_volumes_disk;
     if (offer.base.empty()) {
       if (!offer.warning.empty()) warn_of_base(offer.warning);
       return {};
@@ -130,6 +140,7 @@ class ScheduledRun {
                               spec.has_volumes,
                               order_.takes_large_directories || spec.has_bind_volumes,
                               order_.takes_large_directories,
+                              order_.takes_large_global_directories,
                               spec.node,
                               spec.directory,
                               [&] { return room_bytes_ - std::min(room_bytes_, size_bytes); }};
@@ -154,7 +165,9 @@ class ScheduledRun {
   std::shared_ptr<BackupReader> base_;  // both are set for a differential file
   std::optional<BaseName> base_name_;
   std::string storage_warning_;
-  uint64_t room_bytes_ = 0;  // for the whole file
+  uint64_t room_bytes_ = 0;       // for the whole file
+  bool is_base_checked_ = false;  // Both are as the node has offered them.
+  bool is_on_volumes_disk_ = false;
   DirectoryOutcome directories_;
 };
 
@@ -177,11 +190,19 @@ int run_scheduled_backup() {
   Console console = system_console();
   console.is_terminal = false;
   console.colours_err = false;
-  console.err = [&run](std::string_view line) {
-    if (run.warnings.size() + line.size() <= kMaxRunTextBytes) run.warnings += line;
+  size_t dropped_count = 0;
+  console.err = [&](std::string_view line) {
+    if (run.warnings.size() + line.size() <= kMaxRunWarningBytes)
+      run.warnings += line;
+    else
+      ++dropped_count;
   };
   if (const Status made = make_backup(console, *order, run); !made.ok())
     run.error = made.error().message;
+  if (dropped_count > 0)
+    run.warnings +=
+        std::to_string(dropped_count) +
+        " more lines are not shown; `edgeswarm backup inspect` lists all that is left out.\n";
   run.error = shortened(run.error, kMaxRunTextBytes);
   run.file = shortened(run.file, 255);
   return parent.send(wire::encode(run)).ok() ? kExitSuccess : kExitFailure;

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/model/backup_schedule.h"
 #include "services/shared/schema/schema.h"
@@ -19,7 +20,7 @@ struct BackupOverview {
   bool has_images = false;
   bool has_volumes = false;
   bool has_bind_volumes = false;
-  std::optional<int64_t> age_s;  // since the last verified backup began
+  std::optional<int64_t> age_s;  // since the last backup that has succeeded began
   std::string file;              // of that backup
   uint64_t size_bytes = 0;       // likewise
   std::string error;             // why the last run has failed; empty if it has not
@@ -33,6 +34,10 @@ struct BackupOverview {
   // When the next backup is due. While a backup runs, this time has passed.
   std::optional<WallTime> next_at;
   std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
+  bool is_verified = false;  // its run has read all of `file`, and all of its base if it has one
+  // Some data without a mirror that is on the same disk as `file`, such as "volume db".
+  std::vector<std::string> data_on_its_disk;
+  std::string copied_by;  // a scheduled job that reads the directory, and has completed
 
   static constexpr auto kFields = field_list(
       field(1, "Schedule", &BackupOverview::schedule),
@@ -51,7 +56,10 @@ struct BackupOverview {
       field(18, "StorageWarning", &BackupOverview::storage_warning),
       field(19, "LeftOut", &BackupOverview::left_out),
       field(20, "Undecided", &BackupOverview::undecided),
-      field(21, "NodeRemoved", &BackupOverview::is_node_removed));
+      field(21, "NodeRemoved", &BackupOverview::is_node_removed),
+      field(22, "Verified", &BackupOverview::is_verified),
+      field(23, "DataOnItsDisk", &BackupOverview::data_on_its_disk),
+      field(24, "CopiedBy", &BackupOverview::copied_by));
 };
 
 // The body of POST /backup/schedule.

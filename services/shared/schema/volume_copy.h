@@ -128,17 +128,21 @@ struct VolumeOverview {
       field(62, "Group", &VolumeOverview::group));
 };
 
-// The response to GET /volumes/{name}/size, for a host directory or a volume with o=bind.
+// The response to GET /volumes/{name}/size, for a host directory or a volume.
 struct DirectorySize {
   std::string not_saved;  // why no backup has it; the other members then mean nothing
   uint64_t size_bytes = 0;
   bool is_file = false;
-  std::string mount_point;  // of its disk; empty if it is on that of the system
+  std::string mount_point;          // of its disk; empty if it is on that of the system
+  bool is_on_backups_disk = false;  // the directory ?backups= is on the same disk
+  std::vector<std::string> network_mounts = {};  // the first few inside it, which no backup has
 
-  static constexpr auto kFields = field_list(field(1, "NotSaved", &DirectorySize::not_saved),
-                                             field(2, "SizeBytes", &DirectorySize::size_bytes),
-                                             field(3, "File", &DirectorySize::is_file),
-                                             field(4, "MountPoint", &DirectorySize::mount_point));
+  static constexpr auto kFields = field_list(
+      field(1, "NotSaved", &DirectorySize::not_saved),
+      field(2, "SizeBytes", &DirectorySize::size_bytes), field(3, "File", &DirectorySize::is_file),
+      field(4, "MountPoint", &DirectorySize::mount_point),
+      field(5, "OnBackupsDisk", &DirectorySize::is_on_backups_disk),
+      field(6, "NetworkMounts", &DirectorySize::network_mounts));
   bool operator==(const DirectorySize&) const = default;
 };
 
@@ -147,7 +151,7 @@ struct DirectoryPlace {
   Labels options;  // of the volume; empty for a host directory
   bool is_file = false;
   std::string mount_point;
-  std::string beside;            // the volume that gets the data if the directory has files
+  std::string beside;  // the volume that gets the data if the directory has files; empty: none
   bool is_from_manager = false;  // a manager has named the device
 
   static constexpr auto kFields = field_list(

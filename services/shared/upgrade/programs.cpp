@@ -62,8 +62,8 @@ std::weak_ordering compare_builds(std::string_view version, std::optional<WallTi
 
 std::optional<uint32_t> feature_level_of_program(std::string_view program) {
   // Volatile, so that the whole text is in this program's file, too.
-  static const char* const volatile own_text = "edgeswarm feature level: 13";
-  static_assert(kFeatureLevel == 13, "change the text above");
+  static const char* const volatile own_text = "edgeswarm feature level: 14";
+  static_assert(kFeatureLevel == 14, "change the text above");
   std::string_view marker = own_text;
   marker = marker.substr(0, marker.rfind(' ') + 1);
   const size_t at = program.find(marker);

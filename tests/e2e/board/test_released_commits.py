@@ -165,19 +165,21 @@ def test_upgrade_pins_the_build_that_runs(site):
     assert wait_for("the task", lambda: manager.call("exec", "db", "sh", "-c", "echo $BUILD").stdout.strip(), 60) == "first"
 
 
-def test_old_schedule_asks_before_it_takes_a_large_directory(site):
+@pytest.mark.parametrize("mode", ["replicated", "global"])
+def test_old_schedule_asks_before_it_takes_a_large_directory(site, mode):
     """Its disk was chosen when backups had no host directories."""
     manager = site.form(("m1",), ())
     for name, size in (("films", 1_100_000_000), ("notes", 1000)):
         with open(site.write(f"host/{name}/file", ""), "wb") as file:
             os.posix_fallocate(file.fileno(), 0, size)
-        manager.es("service", "create", "--name", name, "--mount", f"type=bind,src={site.directory}/host/{name},dst=/data", *SLEEPER)
+        manager.es("service", "create", "--name", name, "--mode", mode,
+                   "--mount", f"type=bind,src={site.directory}/host/{name},dst=/data", *SLEEPER)
     disk = BackupDisk(manager)
     disk.mount()
     assert disk.schedule(manager, "--no-images", YEARLY).returncode == 0
     install(manager)
     site.binary = site.new
-    wait_for("a higher level", lambda: upgrade_state(manager)["FeatureLevel"] > 12, 30)
+    wait_for("a higher level", lambda: upgrade_state(manager)["FeatureLevel"] > 13, 30)
     manager.es("backup", "run", timeout=120)
     extract(site, str(disk.files()[-1]), f"{site.directory}/host/notes").close()
     cause = wait_problem(manager, "backup-warning")["Cause"]

@@ -144,9 +144,12 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
   const auto volume = std::ranges::find(listed.part.volumes, name, &backup::SavedVolume::name);
   ES_TRY(const state::Tables tables, backup::tables_of(file));
   return backup::RestoreSource{
-      name, volume->labels,
+      name,
+      volume->labels,
       [&file, &listed, volume] { return backup::open_volume(file, listed, *volume); },
-      volume->record, backup::place_of(tables, listed.part, *volume)};
+      volume->record,
+      backup::place_of(tables, listed.part, *volume),
+      backup::is_global_directory(tables, listed.part, *volume) ? listed.part.hostname : ""};
 }
 
 // `words`: the backup, and the volumes. `new_name`: for the only volume; empty: each keeps its own.

@@ -29,8 +29,12 @@ std::string backup_schedule_text(const schema::BackupOverview& backup, WallTime 
   };
   const std::string contents = std::string("state") + (backup.has_images ? ", images" : "") +
                                (backup.has_volumes ? ", volumes" : "");
+  // A run that has failed since may have found the base damaged.
+  const char* const checked = !backup.error.empty() ? ""
+                              : backup.is_verified  ? ", verified"
+                                                    : ", read back, but not its base";
   const std::string last = backup.age_s ? age_text(seconds(*backup.age_s)) + " ago, " +
-                                              human_size(backup.size_bytes) + ", verified"
+                                              human_size(backup.size_bytes) + checked
                                         : "none";
   const std::string next = !backup.next_at ? "when the clock is set"
                            : *backup.next_at <= now || backup.is_requested

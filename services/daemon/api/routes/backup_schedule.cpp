@@ -5,6 +5,8 @@
 
 #include "core/base/base64.h"
 #include "core/model/job_schedule.h"
+#include "core/state/data_use.h"
+#include "core/state/volume_bindings.h"
 #include "services/daemon/api/backends.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/daemon/api/routes/routes.h"
@@ -56,6 +58,42 @@ void open_destination_stream(const CallPtr& call) {
                     "cannot reach the node: ");
 }
 
+// A directory can have no mirror. A volume may have got one, or may have moved, since the run.
+std::vector<std::string> data_on_disk_of_backups(const state::Draft& draft, const BackupSpec& spec,
+                                                 const BackupRun& run) {
+  constexpr size_t kMaxNamedVolumes = 8;
+  std::vector<std::string> titles;
+  titles.reserve(run.directories_on_its_disk.size());
+  for (const std::string& name : run.directories_on_its_disk)
+    titles.push_back((name.starts_with('/') ? "directory " : "volume ") + name);
+  if (!run.is_on_volumes_disk || !spec.has_volumes) return titles;
+  for (const state::Ref<VolumeCopy>& copy : draft.copies_on(spec.node)) {
+    const bool has_mirror = copy->is_mirrored() && state::newest_mirror(*copy) != nullptr;
+    if (titles.size() < kMaxNamedVolumes && copy->exists() && !copy->has_options && !has_mirror &&
+        state::why_not_saved(draft, *copy).empty())
+      titles.push_back(copy->title());
+  }
+  return titles;
+}
+
+// Returns the name of a job like that of config/examples/offsite; empty if there is none.
+std::string job_that_copies_backups(const state::Draft& draft, const BackupSpec& spec) {
+  const auto reads_them = [&](const Mount& mount) {
+    return mount.type == MountType::kBind && mount.read_only &&
+           normalized_path(mount.source) == normalized_path(spec.directory);
+  };
+  const auto has_completed = [&](const state::Ref<Task>& task) {
+    return task->node_id == spec.node && task->status.state == TaskState::kComplete;
+  };
+  for (const state::Ref<Service>& service : draft.services()) {
+    if (service->spec.labels.contains(kScheduleLabel) &&
+        std::ranges::any_of(service->spec.task->container.mounts, reads_them) &&
+        std::ranges::any_of(draft.tasks_of_service(service->id), has_completed))
+      return service->spec.name;
+  }
+  return {};
+}
+
 constexpr std::array kBackupScheduleRoutes{
     Route{"GET", "/edgeswarm/v1/backup/schedule", Access::kLinearizable, show_backup_schedule},
     Route{"POST", "/edgeswarm/v1/backup/schedule", Access::kManager, set_backup_schedule},
@@ -86,6 +124,10 @@ std::optional<schema::BackupOverview> backup_overview(const state::Tables& table
     out.age_s = std::max(now - last->ended_at + last->duration, Duration()).ms() / 1'000;
     out.file = last->file;
     out.size_bytes = last->size_bytes;
+    out.is_verified = last->is_verified();
+    const state::Draft draft(tables);
+    out.data_on_its_disk = data_on_disk_of_backups(draft, spec, *last);
+    out.copied_by = job_that_copies_backups(draft, spec);
   }
   if (schedule.last_run) {
     out.error = schedule.last_run->error;
