@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <span>
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
@@ -235,21 +234,16 @@ Status ClusterVolumes::copy_with_directories(const Copies& group) {
   return {};
 }
 
-// The error of the group does not say which member is at fault. If all others can be saved, it is the last
-// directory, and the failed part stays as its record.
+// The error of the group does not say which member is at fault. If the volumes can be saved, it is the only
+// directory, which is not read again. The failed part stays, so the backup is incomplete in any case.
 Status ClusterVolumes::copy_apart(Copies group) {
   const auto directories =
       std::ranges::stable_partition(group, std::not_fn(&VolumeCopy::has_options));
   if (directories.empty() || group.size() == 1) return {};
   std::ranges::stable_partition(directories, std::not_fn(&VolumeCopy::is_host_path));
-  const size_t first = out_.parts().size();
   if (directories.size() < group.size()) ES_CHECK(copy_group({group.begin(), directories.begin()}));
-  for (const state::Ref<VolumeCopy>& copy : directories) {
-    const bool is_fault_found =
-        std::ranges::any_of(std::span(out_.parts()).subspan(first),
-                            [](const ListedPart& listed) { return !listed.end.error.empty(); });
-    if (copy != group.back() || is_fault_found) ES_CHECK(copy_with_directories({copy}));
-  }
+  if (directories.size() == 1 && out_.parts().back().end.error.empty()) return {};
+  for (const state::Ref<VolumeCopy>& copy : directories) ES_CHECK(copy_with_directories({copy}));
   return {};
 }
 

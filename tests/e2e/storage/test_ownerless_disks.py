@@ -1,6 +1,7 @@
 """Host directories on exFAT, which has no owners, links or extended attributes, and refuses the flags of renameat2(2) as NTFS does."""
 import os
 import pathlib
+import shutil
 
 import pytest
 
@@ -38,6 +39,8 @@ def test_a_directory_that_the_disk_cannot_hold_keeps_no_other_service_away(lab):
     modified_s = (top / "photos/a/1").stat().st_mtime
     lab.backup = back_up(board)
     destroy(board)
+    for directory in top.iterdir():
+        shutil.rmtree(directory)
     board.power_on()
     lab.disk.mount()
     said = " ".join(restore(board, lab.backup, wait_s=0, expected_status=1).split())
