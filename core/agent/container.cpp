@@ -124,6 +124,7 @@ ports::VolumeContent* content_for(const ArchiveTarget& target, ports::ContainerC
         normalized_path(mount.target) != target.path)
       continue;
     ports::VolumeContent& content = config.volume_contents[mount.source];
+    if (target.use == ArchiveUse::kChoices) return &content;
     content.replaces = target.use == ArchiveUse::kReplace;
     content.serial = target.serial;
     content.on_conflict = target.on_conflict;
@@ -140,7 +141,7 @@ void join_archives(ports::ContainerConfig& config) {
       config.files.push_back(std::move(file));
     } else if (archive->use != ArchiveUse::kMount) {
       if (ports::VolumeContent* content = content_for(*archive, config))
-        content->archive += file.data;
+        (archive->use == ArchiveUse::kChoices ? content->choices : content->archive) += file.data;
     } else if (const auto begun =
                    std::ranges::find(config.files, archive->path, &ports::ContainerFile::path);
                begun != config.files.end()) {

@@ -239,7 +239,7 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
     sanitize_record(one.record);
     for (std::string* text : {&one.traits.stack, &one.traits.target, &one.traits.conflict})
       *text = one_line(shortened(*text, kMaxPassErrorBytes));
-    if (one.set_aside && (one.set_aside->reason > SetAsideReason::kReplaced ||
+    if (one.set_aside && (one.set_aside->reason > SetAsideReason::kDisplaced ||
                           one.set_aside->original_name.size() > kMaxPassErrorBytes ||
                           !check_data_name(one.set_aside->original_name).ok()))
       one.set_aside.reset();

@@ -11,6 +11,7 @@ namespace {
 
 std::string_view target_prefix_of(ArchiveUse use) {
   if (use == ArchiveUse::kReplace) return "/.edgeswarm/replace/";
+  if (use == ArchiveUse::kChoices) return "/.edgeswarm/choices/";
   return use == ArchiveUse::kMount ? "/.edgeswarm/mount/" : "/.edgeswarm/fill/";
 }
 
@@ -24,7 +25,8 @@ std::string config_target_of(const ArchiveTarget& archive, size_t part) {
 }
 
 std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target) {
-  for (const ArchiveUse use : {ArchiveUse::kMount, ArchiveUse::kFill, ArchiveUse::kReplace}) {
+  for (const ArchiveUse use :
+       {ArchiveUse::kMount, ArchiveUse::kFill, ArchiveUse::kReplace, ArchiveUse::kChoices}) {
     const std::string_view prefix = target_prefix_of(use);
     if (!config_target.starts_with(prefix)) continue;
     const size_t slash = config_target.find('/', prefix.size());

@@ -7,6 +7,7 @@
 //   /.edgeswarm/mount/PART/PATH    the archive is mounted read-only at /PATH
 //   /.edgeswarm/fill/PART/PATH     it is merged into the volume at /PATH
 //   /.edgeswarm/replace/PART/PATH  the same, after the volume's data is set aside
+//   /.edgeswarm/choices/0/PATH     no archive, but the encoded MergeChoices for the volume at /PATH
 //
 // The parts are joined in the order of the specification; PART only makes their targets differ.
 // It may continue with a dash and a serial number, and then with a dash and a ConflictChoice.
@@ -34,7 +35,7 @@ constexpr const char* kArchiveRoot = "root";
 constexpr size_t kMaxMountedArchiveBytes = 8 << 20;
 constexpr size_t kMaxFillArchiveBytes = 64 << 20;
 
-enum class ArchiveUse : uint8_t { kMount, kFill, kReplace };
+enum class ArchiveUse : uint8_t { kMount, kFill, kReplace, kChoices };
 
 // Which version a volume gets of a file that both the project and a container have changed.
 enum class ConflictChoice : uint8_t { kNone, kProject, kBoard };

@@ -19,13 +19,15 @@ enum class SetAsideReason : uint8_t {
   kFormerOwner = 1,   // a mirror has taken its place, in a failover or by `volume promote`
   kFormerMirror = 2,  // it was a mirror, and its volume is gone or damaged
   kRestored = 3,      // a restore has imported it beside the volume
-  kReplaced = 4,      // it has the data from before a restore, or before a deploy replaced that
+  kReplaced = 4,      // it has the data from before a restore
+  kDisplaced = 5,     // it has the files that a deploy has displaced; only `volume rm` deletes it
 };
 constexpr auto enum_names(SetAsideReason) {
   using enum SetAsideReason;
-  return std::array{EnumName{kAbandoned, "abandoned"}, EnumName{kFormerOwner, "former-owner"},
-                    EnumName{kFormerMirror, "former-mirror"}, EnumName{kRestored, "restored"},
-                    EnumName{kReplaced, "replaced"}};
+  return std::array{
+      EnumName{kAbandoned, "abandoned"},        EnumName{kFormerOwner, "former-owner"},
+      EnumName{kFormerMirror, "former-mirror"}, EnumName{kRestored, "restored"},
+      EnumName{kReplaced, "replaced"},          EnumName{kDisplaced, "displaced"}};
 }
 
 // What the disk of an owner has done to a volume, or to another one of its group.

@@ -56,6 +56,7 @@ struct VolumeContent {
   bool replaces = false;  // see ArchiveUse::kReplace
   uint64_t serial = 0;    // see ArchiveTarget
   ConflictChoice on_conflict = ConflictChoice::kNone;
+  std::string choices = {};  // the encoded MergeChoices; empty if the deploy has made none
 };
 
 // Everything that is needed to create one container. Defaults are already filled in.

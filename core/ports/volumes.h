@@ -25,6 +25,10 @@ class Volumes {
   virtual void find(std::string name, Done<Volume> done) = 0;
   // Returns an existing volume with this name unchanged. Errors: kInvalid, kUnsupported, kLimit.
   virtual void create(Volume volume, Done<Volume> done) = 0;
+  // Returns those of `names` that are directories or files of a project to which a container has
+  // written, or of which that cannot be ruled out.
+  virtual void find_project_data(std::vector<std::string> names,
+                                 Done<std::vector<std::string>> done) = 0;
   // Returns about how many bytes it has freed. Skips those that are gone. Pre: no task uses them.
   virtual void remove(std::vector<std::string> names, Done<uint64_t> done) = 0;
 

@@ -143,9 +143,25 @@ std::vector<Ref<VolumeCopy>> own_copies_of_stack(const Draft& draft, const std::
   std::vector<Ref<VolumeCopy>> copies = draft.all<VolumeCopy>();
   std::erase_if(copies, [&](const Ref<VolumeCopy>& copy) {
     const std::string& name = copy->is_old_copy() ? copy->set_aside->original_name : copy->name;
-    return !own.contains(name) || foreign.contains(name) || foreign.contains(copy->name);
+    return copy->is_old_copy(SetAsideReason::kDisplaced) || !own.contains(name) ||
+           foreign.contains(name) || foreign.contains(copy->name);
   });
   return copies;
+}
+
+std::optional<ServiceId> former_owner_of_data(const Draft& draft, const std::string& service) {
+  std::optional<ServiceId> newest;
+  uint64_t newest_index = 0;
+  for (const Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
+    const std::optional<KeptVolumeOwner> owner = owner_of_kept_volume(copy->name);
+    if (!owner || copy->state != CopyState::kBound || copy->meta.created_index < newest_index ||
+        !std::ranges::contains(copy->claims, service, &VolumeClaim::service) ||
+        draft.service(owner->service))
+      continue;
+    newest = owner->service;
+    newest_index = copy->meta.created_index;
+  }
+  return newest;
 }
 
 }  // namespace es::state

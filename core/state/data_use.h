@@ -40,4 +40,8 @@ bool is_in_last_backup(const Draft& draft, const VolumeCopy& copy);
 // that the stack names as external, or that a service of another stack names.
 std::vector<Ref<VolumeCopy>> own_copies_of_stack(const Draft& draft, const std::string& stack);
 
+// Returns the ID of the last removed service with this name whose anonymous volumes have data. Their
+// names begin with that ID, so a new service that takes it finds them as it finds named ones.
+std::optional<ServiceId> former_owner_of_data(const Draft& draft, const std::string& service);
+
 }  // namespace es::state

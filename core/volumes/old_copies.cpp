@@ -158,6 +158,8 @@ void discard_old_copies(state::Draft& draft, const Node& node) {
   std::map<std::pair<uint64_t, std::string>, std::vector<VolumeCopy>> groups;
   for (const Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
     if (!copy->is_old_copy() || copy->is_discarded() || copy->is_absent()) continue;
+    // Displaced files are only a part of a volume, so they are no reason to delete a whole copy.
+    if (copy->is_old_copy(SetAsideReason::kDisplaced)) continue;
     if (copy->meta.created_index == 0) continue;  // it has no age until it is committed
     all[copy->set_aside->original_name].push_back(copy);
     if (copy->node_id == node.id)

@@ -16,7 +16,7 @@ from names import name_rows
 
 RETIRED = " (retired)"
 # Managers refuse a log or a snapshot with an unknown field, and sites depend on the others. So these cannot be retired.
-PERMANENT = ("state::Change", "state::TaskLike", "bundle::Manifest", "client::fleet::SiteReport",
+PERMANENT = ("state::Change", "state::TaskLike", "bundle::Manifest", "client::fleet::SiteReport", "client::ProjectPath", "MergeChoices",
              "card", "constant", "download", "label", "setting")
 
 

@@ -54,9 +54,12 @@ ROWS = (
         "A `container_name` resolves to the virtual address of its service, so a check that a client's reverse name leads back fails.",
         "A proxy resolves the name once, and the address of a task changes at each restart."),
     Row(r"deploy after a rename or a conflict: works \| is refused",
-        "A deploy is refused if a mount would lose its data to a renamed directory, "
+        "A deploy is refused if a service would start without its data, as after you rename a directory, "
         "or if an edit meets a file that a container has changed.",
         "The board has its own copy of the project. [The refusal](../run/compose.md) names the choices."),
+    Row(r"data /mnt/anonymous after remove and deploy: - \| marks",
+        "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
+        "Some changes need `stack rm`, and must not empty a database."),
     Row(r"multicast between tasks: arrives \| is lost",
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
         "[the host's network, or a list of peers](../run/networks.md#multicast-and-ros-2).",

@@ -15,6 +15,7 @@
 #include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/slot_versions.h"
+#include "core/state/data_use.h"
 
 namespace es::orchestrator {
 
@@ -242,6 +243,12 @@ bool uses_host(const ServiceSpec& spec) {
 Result<CommandResult> add_service(Draft& draft, const CommandContext& context,
                                   const StackRelease& release, const ServiceSpec& spec) {
   ES_TRY(CommandResult result, create_service({spec}, draft, context));
+  if (const std::optional<ServiceId> former = state::former_owner_of_data(draft, spec.name)) {
+    Service service = *draft.service_by_name(spec.name);
+    draft.remove(std::exchange(service.id, *former));
+    draft.put(std::move(service));
+    result.id = former->to_string();
+  }
   edit_service(draft, *ServiceId::parse(result.id), [&](Service& service) {
     service.stopped_by = StoppedBy::kRelease;
     service.rollout =

@@ -38,6 +38,14 @@ bool is_data_file(std::string_view path, std::string_view head) {
          !os::matches_any(kProgramFiles, name);
 }
 
+// LevelDB, RocksDB and Kafka keep their data in files such as 000003.log.
+bool counts_as_data(std::string_view path, const ListedFile& file) {
+  if (!file.is_data) return false;
+  const std::string name(path.substr(path.rfind('/') + 1));
+  return !os::matches_any("*.log *.log[.-][0-9]* *.log.gz *.log.old", name) ||
+         name.find_first_not_of("0123456789") == name.find('.');
+}
+
 Result<std::string> content_digest(ByteSource& content) {
   HashedSource hashed(content);
   ES_CHECK(skip_all(hashed));
@@ -55,7 +63,7 @@ Result<FileList> list_files(SortedWalk walk) {
     if (entry->kind == TarEntry::Kind::kFile) {
       ES_TRY(content, walk.open(*entry));
       ES_TRY(const std::string_view head, content->next());
-      is_data = is_data_file(entry->path, head.substr(0, 8'192));
+      is_data = is_data_file(entry->path, head.substr(0, kDataHeadBytes));
       ES_TRY(content, walk.open(*entry));
     }
     ES_TRY(std::string digest, content_digest(*content));
@@ -70,8 +78,11 @@ Result<FileList> list_files(SortedWalk walk) {
 std::string print_file_list(const FileList& files) {
   std::string text;
   for (const auto& [path, file] : files) {
-    text += std::to_string(static_cast<int>(file.kind)) + (file.is_data ? ",1," : ",0,") +
-            std::to_string(file.serial) + (file.is_left_out ? ",1 " : ",0 ");
+    text += std::to_string(static_cast<int>(file.kind));
+    if (file.standing != Standing::kUnknown)
+      text += file.standing == Standing::kDelivered ? 'd' : 'l';
+    text += (file.is_data ? ",1," : ",0,") + std::to_string(file.serial) +
+            (file.is_left_out ? ",1 " : ",0 ");
     for (const int64_t number :
          {int64_t{file.mode}, static_cast<int64_t>(file.size_bytes), file.modified_ns})
       text.append(std::to_string(number)).push_back(' ');
@@ -103,7 +114,10 @@ Result<FileList> parse_file_list(std::string_view text) {
                                 leading_number<int64_t>(words[3]),
                                 is_data == "1",
                                 leading_number<uint64_t>(serial),
-                                is_left_out == "1"};
+                                is_left_out == "1",
+                                words[0].contains('d')   ? Standing::kDelivered
+                                : words[0].contains('l') ? Standing::kLeftOver
+                                                         : Standing::kUnknown};
   }
   return files;
 }

@@ -90,6 +90,18 @@ void LocalVolumes::create(Volume volume, Done<Volume> done) {
   disk_.start<Volume>(with_rescan(work), std::move(done));
 }
 
+void LocalVolumes::find_project_data(std::vector<std::string> names,
+                                     Done<std::vector<std::string>> done) {
+  const auto work = [this, names = std::move(names)](const loop::Job&) {
+    std::vector<std::string> found;
+    for (const std::string& name : names) {
+      if (store_.has_project_data(name)) found.push_back(name);
+    }
+    return Result<std::vector<std::string>>(std::move(found));
+  };
+  disk_.start<std::vector<std::string>>(work, std::move(done));
+}
+
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
   const auto trash = std::make_shared<std::vector<std::string>>();
   const auto discard = [this, trash, names = std::move(names)]() -> Status {

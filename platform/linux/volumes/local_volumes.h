@@ -40,6 +40,8 @@ class LocalVolumes final : public ports::Volumes {
   void list(Done<std::vector<Volume>> done) override;
   void find(std::string name, Done<Volume> done) override;
   void create(Volume volume, Done<Volume> done) override;
+  void find_project_data(std::vector<std::string> names,
+                         Done<std::vector<std::string>> done) override;
   void remove(std::vector<std::string> names, Done<uint64_t> done) override;
   const std::map<TaskId, std::vector<std::string>>& uses() const override { return uses_; }
   std::string data_path(const std::string& name) const override { return store_.data_path(name); }

@@ -11,6 +11,7 @@
 #include <set>
 #include "core/base/text.h"
 #include "core/model/config_archive.h"
+#include "core/model/merge_choices.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/layers/tree_archive.h"
@@ -24,6 +25,7 @@ namespace es::volumes {
 
 namespace {
 
+using layers::counts_as_data;
 using layers::ListedFile;
 using layers::parent_path;
 using FileKind = layers::TarEntry::Kind;
@@ -79,7 +81,16 @@ Status stage(const std::string& from, const std::string& to, std::optional<FileO
   return set_attributes(to, info, owner);
 }
 
+// SQLite would apply the journal of one copy of a database to another one.
+constexpr const char* kJournalSuffixes[] = {"-wal", "-shm", "-journal", ".wal"};
+
 }  // namespace
+
+struct VolumeMerge::Changes : MergePlan {
+  std::set<std::string> saved =
+      {};  // No release has these, whether or not a container has changed them.
+  std::vector<std::string> given_up = {};  // The project has lost these, and they stay by choice.
+};
 
 Status save_merge_record(const std::string& directory, const MergeRecord& record) {
   return os::write_file_atomically(directory + kMergeRecordFile, wire::encode(record), 0600);
@@ -158,18 +169,22 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
       plan.left_out.push_back(path);
     else
       continue;
-    if (file.is_data) changed_data.push_back(path);
+    if (counts_as_data(path, file)) changed_data.push_back(path);
   }
-  // A fresh checkout lacks the files that are ignored, so a source without files drops none.
-  const bool has_files = std::ranges::any_of(
-      project, [](const auto& one) { return one.second.kind != FileKind::kDirectory; });
   for (const auto& [path, file] : base_) {
     if (project.contains(path) || !matches(path, file)) continue;
-    const bool is_dropped = has_files && !file.is_data && file.kind != FileKind::kDirectory;
-    (is_dropped ? plan.dropped : plan.obsolete).push_back(path);
+    (file.kind == FileKind::kDirectory ? plan.obsolete : plan.dropped).push_back(path);
   }
-  if (!touches_written_directory(changed_data)) return plan;
+  const auto was_data = [&](const std::string& path) {
+    return counts_as_data(path, base_.at(path));
+  };
+  if ((changed_data.empty() && std::ranges::none_of(plan.dropped, was_data)) ||
+      !has_written_file([this](const std::string& path) { return is_data(path); }))
+    return plan;
 
+  std::ranges::copy_if(plan.dropped, std::back_inserter(plan.obsolete), was_data);
+  std::ranges::sort(plan.obsolete);
+  std::erase_if(plan.dropped, was_data);
   // A database may not tolerate a new directory without its data files.
   std::set<std::string> data_directories;
   for (const std::string& path : changed_data) {
@@ -178,118 +193,177 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
   }
   for (std::string& path : std::exchange(plan.taken, {})) {
     if (!data_directories.contains(path))
-      (project.at(path).is_data ? plan.left_out : plan.taken).push_back(std::move(path));
+      (counts_as_data(path, project.at(path)) ? plan.left_out : plan.taken)
+          .push_back(std::move(path));
   }
   std::ranges::sort(plan.left_out);
   return plan;
 }
 
-// The result has a directory with a slash at its end. It is one file at the top if there are
-// more than `max_count`, or if the volume cannot be read.
-std::vector<std::string> VolumeMerge::written_paths(size_t max_count) const {
-  std::vector<std::string> paths;
+// Asks `counts` about each path that a container has created, changed or deleted. A volume that cannot
+// be read counts, too.
+bool VolumeMerge::has_written_file(const std::function<bool(const std::string&)>& counts) const {
   layers::TreeArchive tree(os::FileHandle(openat(data_.descriptor(), ".", O_RDONLY | O_CLOEXEC)),
                            "");
   for (auto member = tree.next_member(); !member.ok() || *member; member = tree.next_member()) {
-    if (!member.ok() || paths.size() == max_count) return {"/*"};
+    if (!member.ok()) return true;
     const std::string& found = (*member)->entry.path;
     const std::string path = found.ends_with('/') ? parent_path(found) : found;
     const auto base = base_.find(path);
-    if (!path.empty() && (base == base_.end() || !matches(path, base->second)))
-      paths.push_back(found);
+    if (!path.empty() && (base == base_.end() || !matches(path, base->second)) && counts(path))
+      return true;
   }
-  for (const auto& [path, file] : base_) {
-    if (is_missing(path)) paths.push_back(file.kind == FileKind::kDirectory ? path + "/" : path);
-  }
-  return paths;
+  return std::ranges::any_of(
+      base_, [&](const auto& one) { return is_missing(one.first) && counts(one.first); });
 }
 
-bool VolumeMerge::touches_written_directory(const std::vector<std::string>& paths) const {
-  if (paths.empty()) return false;
-  std::set<std::string> written;
-  for (const std::string& path : written_paths(layers::kMaxListedFiles / 10))
-    written.insert(parent_path(path));
-  return std::ranges::any_of(paths, [&](std::string path) {
-    while (!path.empty() && !written.contains(path)) path = parent_path(path);
-    return written.contains(path);
-  });
+bool VolumeMerge::is_written() const {
+  return has_written_file([](const std::string&) { return true; });
 }
 
-// A rollback takes back what the deploys after the one with `serial` have added.
-void VolumeMerge::remove_later_files(std::vector<std::string> obsolete, uint64_t serial) {
-  std::erase_if(obsolete, [&](const std::string& path) { return base_.at(path).serial <= serial; });
-  std::vector<std::string> data = obsolete;
-  std::erase_if(data, [&](const std::string& path) { return !base_.at(path).is_data; });
-  const bool keeps_data = touches_written_directory(data);
-  for (const std::string& path : obsolete | std::views::reverse) {
-    const bool is_file = base_.at(path).kind != FileKind::kDirectory;
-    if (!keeps_data || (is_file && !base_.at(path).is_data)) remove(path);
-  }
-}
-
-// A directory stays if a container has put something into it.
-void VolumeMerge::remove(const std::string& path) {
-  const bool is_file = base_.at(path).kind != FileKind::kDirectory;
-  if (is_file) set_aside(path);
-  if (const auto location = data_.locate(path.substr(1)); location.ok())
-    unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
-  base_.erase(path);
+// Returns true if the file at this path is data, or was data when it arrived.
+bool VolumeMerge::is_data(const std::string& path) const {
+  if (const auto base = base_.find(path); base != base_.end() && counts_as_data(path, base->second))
+    return true;
+  const os::FileHandle found =
+      os::open_inside(data_.descriptor(), "." + path, O_PATH | O_NOFOLLOW, os::Links::kRefused);
+  struct stat info{};
+  if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode)) return false;
+  auto opened = os::open_file(found.proc_path(), O_RDONLY | O_NONBLOCK);
+  if (!opened.ok()) return true;
+  layers::FilePart head(std::move(*opened), layers::kDataHeadBytes);
+  ListedFile file;
+  file.is_data = layers::is_data_file(path, head.next().value_or(""));
+  return counts_as_data(path, file);
 }
 
 std::string VolumeMerge::first_conflict() const {
-  const auto found = std::ranges::find_if(
-      base_, [](const auto& one) { return one.second.is_left_out && may_conflict(one.second); });
+  const auto found = std::ranges::find_if(base_, [](const auto& one) {
+    return one.second.is_left_out && may_conflict(one.first, one.second);
+  });
   return found == base_.end() ? std::string() : found->first;
+}
+
+Result<VolumeMerge::Changes> VolumeMerge::decide(const ports::VolumeContent& content,
+                                                 const layers::FileList& project) const {
+  ES_TRY(MergeChoices choices, wire::decode<MergeChoices>(content.choices));
+  // A fresh checkout lacks what git ignores, so only a client's word empties a source.
+  if (content.choices.empty() && std::ranges::all_of(project, [](const auto& one) {
+        return one.second.kind == FileKind::kDirectory;
+      }))
+    choices.kept = {""};
+  Changes changes{plan(project)};
+  // A rollback takes back what the later deploys have added.
+  const auto is_later = [&](const std::string& path) {
+    return base_.at(path).serial > content.serial;
+  };
+  // A rollback must not apply an earlier choice to what a container has changed since.
+  const bool is_new = content.serial > highest_serial_;
+  if (is_new && content.on_conflict == ConflictChoice::kBoard)
+    std::ranges::set_intersection(changes.dropped, choices.chosen,
+                                  std::back_inserter(changes.given_up));
+  std::erase_if(changes.dropped,
+                [&](const std::string& path) { return !is_later(path) && choices.keeps(path); });
+  if (is_new) apply_choice(content.on_conflict, choices, project, changes);
+  if (is_new && choices.lacks_way_back)
+    changes.saved.insert(changes.dropped.begin(), changes.dropped.end());
+  // A database may need the empty directories that have arrived with its data files.
+  const auto is_file = [&](const std::string& path) {
+    return base_.at(path).kind != FileKind::kDirectory;
+  };
+  if (std::ranges::none_of(changes.obsolete, is_file))
+    std::ranges::copy_if(changes.obsolete | std::views::reverse,
+                         std::back_inserter(changes.dropped), is_later);
+  return changes;
 }
 
 // A file that stays by choice is recorded as if it had arrived, so it conflicts again only when the project
 // changes it. No choice replaces a directory of a container.
-void VolumeMerge::apply_choice(ConflictChoice choice, const layers::FileList& project,
-                               MergePlan& plan) const {
-  const auto can_install = [&](const std::string& path) {
+void VolumeMerge::apply_choice(ConflictChoice choice, const MergeChoices& choices,
+                               const layers::FileList& project, Changes& changes) const {
+  if (choice == ConflictChoice::kNone) return;
+  const auto can_displace = [&](const std::string& path) {
     const auto location = data_.locate(path.substr(1));
     struct stat info{};
-    return is_missing(path) || (location.ok() &&
-                                fstatat(location->parent.get(), location->name.c_str(), &info,
-                                        AT_SYMLINK_NOFOLLOW) == 0 &&
-                                !S_ISDIR(info.st_mode));
+    return location.ok() &&
+           fstatat(location->parent.get(), location->name.c_str(), &info, AT_SYMLINK_NOFOLLOW) ==
+               0 &&
+           !S_ISDIR(info.st_mode);
   };
-  std::erase_if(plan.left_out, [&](const std::string& path) {
-    if (choice == ConflictChoice::kNone || !may_conflict(project.at(path))) return false;
+  const auto is_chosen = [&](const std::string& path) {
+    return std::ranges::binary_search(choices.chosen, path);
+  };
+  const auto drop_journals = [&](const std::string& path) {
+    for (const char* suffix : kJournalSuffixes) {
+      const std::string journal = path + suffix;
+      if (!can_displace(journal)) continue;
+      changes.saved.insert({path, journal});
+      if (!project.contains(journal) || !is_chosen(journal)) changes.dropped.push_back(journal);
+    }
+  };
+  std::erase_if(changes.left_out, [&](const std::string& path) {
+    if (!may_conflict(path, project.at(path)) && !is_chosen(path)) return false;
     if (choice == ConflictChoice::kBoard) return true;
-    if (!can_install(path)) return false;
-    plan.taken.push_back(path);
+    if (!is_missing(path) && !can_displace(path)) return false;
+    changes.taken.push_back(path);
+    if (is_chosen(path)) drop_journals(path);
     return true;
   });
-  std::ranges::sort(plan.taken);
+  std::ranges::sort(changes.taken);
+  for (const std::string& path : changes.obsolete) {
+    if (!is_chosen(path)) continue;
+    (choice == ConflictChoice::kBoard ? changes.given_up : changes.dropped).push_back(path);
+    if (choice == ConflictChoice::kProject) drop_journals(path);
+  }
 }
 
 bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
   return last_merge_ == version_of(content);
 }
 
-// The project has had the file, so a failure here loses nothing that a container has written.
-void VolumeMerge::set_aside(const std::string& path) const {
-  const auto old = data_.locate(path.substr(1));
-  static_cast<void>(os::make_directories(directory_ + kReplacedDirectory, 0700).ok());
-  const auto replaced = layers::RootedDir::open(directory_ + kReplacedDirectory);
-  if (!old.ok() || !replaced.ok()) return;
-  const auto aside = replaced->create_parents(path.substr(1));
-  if (!aside.ok()) return;
-  unlinkat(aside->parent.get(), aside->name.c_str(), 0);
-  std::ignore =
-      linkat(old->parent.get(), old->name.c_str(), aside->parent.get(), aside->name.c_str(), 0);
+// Call this before the file at `path` loses its name. It compares the file again, because another
+// container may have written to it since the plan. Earlier versions have left data files over without
+// a mark.
+Status VolumeMerge::displace(const std::string& path, bool must_save) const {
+  if (const auto base = base_.find(path); base != base_.end() && !must_save) {
+    const ListedFile& file = base->second;
+    const bool is_in_release = file.standing == layers::Standing::kDelivered ||
+                               (file.standing == layers::Standing::kUnknown && !file.is_data);
+    if (is_in_release && matches(path, file)) return {};
+  }
+  ES_TRY(const layers::RootedDir::Location old, data_.locate(path.substr(1)));
+  ES_CHECK(os::make_directories(directory_ + kReplacedDirectory, 0700));
+  ES_TRY(const layers::RootedDir saved, layers::RootedDir::open(directory_ + kReplacedDirectory));
+  ES_TRY(const layers::RootedDir::Location aside, saved.create_parents(path.substr(1)));
+  if (linkat(old.parent.get(), old.name.c_str(), aside.parent.get(), aside.name.c_str(), 0) != 0)
+    return os::os_error("cannot set " + path.substr(1) + " aside");
+  return {};
+}
+
+// A directory stays if a container has put something into it.
+Status VolumeMerge::remove(const std::string& path, bool must_save) {
+  const auto base = base_.find(path);
+  const bool is_file = base == base_.end() || base->second.kind != FileKind::kDirectory;
+  if (!is_missing(path)) {
+    if (is_file) ES_CHECK(displace(path, must_save));
+    const auto location = data_.locate(path.substr(1));
+    const bool is_gone = location.ok() && unlinkat(location->parent.get(), location->name.c_str(),
+                                                   is_file ? 0 : AT_REMOVEDIR) == 0;
+    if (is_file && !is_gone) return os::os_error("cannot remove " + path.substr(1));
+  }
+  base_.erase(path);
+  return {};
 }
 
 // A replaced file keeps its owner, whom a container may have chosen.
-Status VolumeMerge::install(const std::string& path, const std::string& staged,
+Status VolumeMerge::install(const std::string& path, const std::string& staged, bool must_save,
                             ListedFile& file) const {
   ES_TRY(const layers::RootedDir::Location location, data_.create_parents(path.substr(1)));
   const int parent = location.parent.get();
   struct stat info{};
   if (fstatat(parent, location.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) {
     if (S_ISDIR(info.st_mode)) return {};
-    set_aside(path);
+    ES_CHECK(displace(path, must_save));
     std::ignore = lchown(staged.c_str(), info.st_uid, info.st_gid);
   }
   if (lstat(staged.c_str(), &info) != 0 ||
@@ -305,9 +379,7 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   if (content.image.empty())
     ES_CHECK(layers::unpack_tree(content.archive, scratch, kMaxFillArchiveBytes));
   ES_TRY(layers::FileList project, layers::list_files({source, {}}));
-  MergePlan changes = plan(project);
-  // A rollback must not apply an earlier choice to what a container has changed since.
-  if (content.serial > highest_serial_) apply_choice(content.on_conflict, project, changes);
+  ES_TRY(const Changes changes, decide(content, project));
   struct stat top{};
   const bool is_directory = lstat(source.c_str(), &top) == 0 && S_ISDIR(top.st_mode);
   if (has_record_ && !last_merge_) {
@@ -322,21 +394,32 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
     ES_CHECK(pacer.changed(data_.descriptor(), os::WritePacer::Change::kFile));
   }
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + scratch);
-  for (const std::string& path : changes.dropped) remove(path);
-  remove_later_files(changes.obsolete, content.serial);
-  for (size_t i = 0; i < changes.taken.size(); ++i)
-    ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));
+  for (const std::string& path : changes.dropped)
+    ES_CHECK(remove(path, changes.saved.contains(path)));
+  for (size_t i = 0; i < changes.taken.size(); ++i) {
+    const std::string& path = changes.taken[i];
+    ES_CHECK(install(path, staged(i), changes.saved.contains(path), project.at(path)));
+  }
+  for (const std::string& path : changes.given_up) base_.erase(path);
   // Data files that were left out are judged again, together, at each merge.
   for (const std::string& path : changes.left_out) project.at(path).is_left_out = true;
   std::erase_if(project, [&](const auto& one) {
-    return one.second.kind == FileKind::kDirectory ? is_missing(one.first)
-                                                   : one.second.is_data && one.second.is_left_out;
+    return one.second.kind == FileKind::kDirectory
+               ? is_missing(one.first)
+               : counts_as_data(one.first, one.second) && one.second.is_left_out;
   });
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
+  return record(content, std::move(project));
+}
+
+// `project` has the files that the volume has got, or counts as having got.
+Status VolumeMerge::record(const ports::VolumeContent& content, layers::FileList project) {
+  for (auto& [path, file] : base_) file.standing = layers::Standing::kLeftOver;
   while (!project.empty()) {
     auto one = project.extract(project.begin());
     const auto [base, is_new] = base_.try_emplace(one.key());
     ListedFile& file = one.mapped();
+    file.standing = layers::Standing::kDelivered;
     file.serial = is_new ? content.serial : std::min(base->second.serial, content.serial);
     if (is_same_version(base->second, file) && !base->second.is_left_out)
       file.modified_ns = base->second.modified_ns;

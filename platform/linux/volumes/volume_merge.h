@@ -3,17 +3,21 @@
 // (docs/internals/design/releases.md#project-files). The base is the record of what earlier merges
 // have brought. What a container has changed stays, unless the user has chosen the project's file.
 //
-// The data files of a project (layers::is_data_file) arrive all or none: none, if one of them would
-// change in or below a directory in which a container has changed a file.
+// Once a container has created, changed or deleted a data file (layers::counts_as_data) anywhere in the
+// volume, no data file arrives or goes. That keeps two copies of a database apart.
+//
+// Each file that a merge replaces or removes passes through displace(), which saves it unless a kept
+// release can bring it back.
 //
 // Containers may use the volume meanwhile, so no link in it is followed. A merge that is interrupted
 // leaves each file whole, and the next one completes it. All functions block.
 //
 //   <volume>/merged     the encoded MergeRecord
 //   <volume>/conflict   see VolumeMerge::first_conflict()
-//   <volume>/replaced/  the last file that a merge has replaced or removed at each path
+//   <volume>/replaced/  the saved files, until VolumeStore makes an old copy of them
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +26,10 @@
 #include "core/ports/runtime.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/rooted_dir.h"
+
+namespace es {
+struct MergeChoices;
+}
 
 namespace es::volumes {
 
@@ -39,14 +47,15 @@ struct FileOwner {
 struct MergePlan {
   std::vector<std::string> taken;     // new in the project, or edited only there
   std::vector<std::string> left_out;  // changed on both sides, or data; also by an earlier merge
-  std::vector<std::string> obsolete;  // gone from the project, and unchanged in the volume
   std::vector<std::string>
-      dropped;  // the same, but each merge sets these aside: no data, and no directory
+      dropped;  // files that the project has lost, and no container has changed
+  std::vector<std::string> obsolete;  // the same for directories, and for data files that must stay
 };
 
-// Returns true if a file that was left out needs a choice of the user. No choice brings a data file.
-inline bool may_conflict(const layers::ListedFile& file) {
-  return !file.is_data && file.kind != layers::TarEntry::Kind::kDirectory;
+// Returns true if a file that was left out needs a choice of the user. For a data file, only the client
+// knows that.
+inline bool may_conflict(const std::string& path, const layers::ListedFile& file) {
+  return !layers::counts_as_data(path, file) && file.kind != layers::TarEntry::Kind::kDirectory;
 }
 
 // One version of the files that a stack has for a volume.
@@ -84,7 +93,9 @@ class VolumeMerge {
   // Without a record, all differences count as those of a container.
   MergePlan plan(const layers::FileList& project) const;
   // Returns true if the volume has anything but what merges have brought, or lacks some of that.
-  bool is_written() const { return !written_paths(1).empty(); }
+  bool is_written() const;
+  // Returns true if a deploy has merged into the volume.
+  bool is_of_project() const { return highest_serial_ > 0 || last_merge_.has_value(); }
   // Returns a path that the last merge has left out without a choice; empty if there is none.
   std::string first_conflict() const;
   const layers::FileList& base() const { return base_; }
@@ -101,16 +112,21 @@ class VolumeMerge {
   VolumeMerge(std::string directory, layers::RootedDir data)
       : directory_(std::move(directory)), data_(std::move(data)) {}
 
-  std::vector<std::string> written_paths(size_t max_count) const;
-  bool touches_written_directory(const std::vector<std::string>& paths) const;
-  void apply_choice(ConflictChoice choice, const layers::FileList& project, MergePlan& plan) const;
-  void remove(const std::string& path);
-  void remove_later_files(std::vector<std::string> obsolete, uint64_t serial);
+  struct Changes;
+
   bool is_missing(const std::string& path) const;
   bool matches(const std::string& path, const layers::ListedFile& file) const;
-  Status install(const std::string& path, const std::string& staged,
+  bool has_written_file(const std::function<bool(const std::string&)>& counts) const;
+  bool is_data(const std::string& path) const;
+  Result<Changes> decide(const ports::VolumeContent& content,
+                         const layers::FileList& project) const;
+  void apply_choice(ConflictChoice choice, const MergeChoices& choices,
+                    const layers::FileList& project, Changes& changes) const;
+  Status displace(const std::string& path, bool must_save) const;
+  Status remove(const std::string& path, bool must_save);
+  Status install(const std::string& path, const std::string& staged, bool must_save,
                  layers::ListedFile& file) const;
-  void set_aside(const std::string& path) const;
+  Status record(const ports::VolumeContent& content, layers::FileList project);
 
   std::string directory_;
   layers::RootedDir data_;

@@ -268,6 +268,9 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
 }
 
 Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
+  // An earlier version or an interrupted merge may have left such files. On a full card, they wait.
+  for (const std::string& name : names().value_or({}))
+    static_cast<void>(keep_displaced_files(name).ok());
   ES_TRY(const std::vector<std::string> all, names());
   if (all.size() > kMaxVolumesPerNode)
     return over_limit(directory_ + " has too many volumes; remove unused ones");
@@ -631,11 +634,41 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
     ES_CHECK(move_data_aside(name, content->second.serial));
     ES_TRY(volume, VolumeMerge::open(directory_of(name)));
   }
+  ES_CHECK(keep_displaced_files(name));
   ES_TRY(const std::string scratch, empty_scratch());
   const Status merged = volume.merge(content->second, contents.owner, scratch);
-  const Status removed = os::remove_tree(scratch);  // the disk may be full
-  if (merged.ok()) note();
-  return merged.ok() ? removed : merged;
+  Status removed = os::remove_tree(scratch);  // the disk may be full
+  ES_CHECK(merged);
+  note();
+  static_cast<void>(keep_displaced_files(name).ok());  // The next scan tries again.
+  return removed;
+}
+
+// Moves, mirrors and backups know only "_data", so the files that a merge has saved become a volume.
+Status VolumeStore::keep_displaced_files(const std::string& name) const {
+  const std::string saved = directory_of(name) + kReplacedDirectory;
+  if (!os::exists(saved) || rmdir(saved.c_str()) == 0) return {};
+  const Result<VolumeMerge> files = VolumeMerge::open(directory_of(name));
+  const std::string first_name =
+      name + ".replaced-" + std::to_string(files.ok() ? files->highest_serial() : 0);
+  const SetAside why{SetAsideReason::kDisplaced, name};
+  // An empty copy is from an attempt that was interrupted.
+  const auto is_free = [&](const std::string& one) {
+    return !holds_volume(directory_of(one)) ||
+           (find(one).value_or({}).set_aside == why &&
+            os::DirectoryReader(data_path(one)).next() == nullptr);
+  };
+  std::string copy = first_name;
+  for (int number = 2; !is_free(copy); ++number) copy = first_name + "-" + std::to_string(number);
+  ES_CHECK(create({copy, {}, {}, {}, why}));
+  if (chmod(saved.c_str(), 0755) != 0) return os::os_error("cannot set the mode of " + saved);
+  return os::rename_durably(saved, data_path(copy));
+}
+
+bool VolumeStore::has_project_data(const std::string& name) const {
+  if (!os::exists(directory_of(name) + kMergeRecordFile)) return false;
+  const Result<VolumeMerge> files = VolumeMerge::open(directory_of(name));
+  return !files.ok() || (files->is_of_project() && files->is_written());
 }
 
 // The directory itself stays, because a mirror takes a new one for damage.
@@ -645,7 +678,7 @@ Status VolumeStore::move_data_aside(const std::string& name, uint64_t serial) co
                                        {},
                                        {},
                                        {},
-                                       SetAside{SetAsideReason::kReplaced, name}}));
+                                       SetAside{SetAsideReason::kDisplaced, name}}));
     ES_CHECK(move_entries(data_path(name), data_path(aside.name)));
   }
   return save_merge_record(directory_of(name), {serial});

@@ -92,6 +92,8 @@ class VolumeStore {
   Status replace(const Labels& replacements) const;
   // Errors: kUnavailable if replace() was interrupted before it was done with this volume.
   Status check_not_being_replaced(const std::string& name) const;
+  // See ports::Volumes::find_project_data().
+  bool has_project_data(const std::string& name) const;
   // Returns true if replace() has brought the volume's present directory.
   bool is_restored(const std::string& name) const;
   // See VolumeSummary::handed_over.
@@ -113,6 +115,7 @@ class VolumeStore {
   Status check_device_not_abandoned(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status merge(const std::string& name, const StackContents& contents) const;
+  Status keep_displaced_files(const std::string& name) const;
   Status move_data_aside(const std::string& name, uint64_t serial) const;
   Status fill(const std::string& name, int source) const;
   Status move_seed(const std::string& name) const;

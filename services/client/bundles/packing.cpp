@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/layers/layer_store.h"
@@ -14,6 +13,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/client/bundles/image_packing.h"
 #include "services/client/bundles/private_values.h"
+#include "services/client/bundles/sealed_files.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/signing_key.h"
@@ -53,28 +53,34 @@ std::optional<Platform> platform_of_program(std::string_view program) {
   }
 }
 
-Result<Content> pack_bind_source(const compose::StackObject& source,
-                                 const SharedDirectory* shared) {
-  ES_TRY(const auto archive, open_file_image(source.spec));
+Result<Content> pack_bind_source(const BoundPath& source, const SharedDirectory* shared) {
+  ES_TRY(const auto archive, open_file_image(source.content));
   ES_TRY(os::FileHandle file, copy_to_temporary_file(*archive));
   return pack_archive(source.name, file, shared);
 }
 
-// A service that binds the whole project would publish the very files whose content is sealed.
-Status check_unsealed_source(const compose::StackObject& source,
-                             const std::vector<compose::StackObject>& objects,
-                             const PrivateValues* private_values) {
-  std::vector<std::string> secrets;
-  for (const compose::StackObject& one : objects) {
-    if (one.kind == "secret")
-      secrets.push_back(from_base64(text_at(one.spec, "/Data")).value_or(""));
+// Adds a part for each large path, and gives the objects of kBindKind the form that a bundle stores.
+Status pack_bound_paths(const std::string& stack, const StackOptions& options,
+                        std::vector<compose::StackObject>& objects,
+                        std::vector<Content>& contents) {
+  ES_TRY(std::vector<BoundPath> paths, bound_paths_of(objects));
+  std::erase_if(objects, [](const compose::StackObject& one) { return one.kind == kBindKind; });
+  for (BoundPath& one : paths) {
+    if (!one.content.error.empty()) return invalid(one.location + one.content.error);
+    if (!one.content.image.empty()) {
+      Result<Content> image = options.is_sealed ? seal_files(stack, one.content)
+                                                : pack_bind_source(one, options.shared);
+      if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
+      contents.push_back(std::move(*image));
+      // A site would fetch the long lists with each release, and only a volume has a use for them.
+      if (one.content.use == PathUse::kDirectory) {
+        one.content.files.clear();
+        one.content.tracked_data.clear();
+      }
+    }
+    objects.push_back(stack_object_of(one));
   }
-  std::string file = find_content(source, secrets);
-  if (file.empty() && private_values != nullptr) file = private_values->find_file(source);
-  if (file.empty()) return {};
-  return invalid(source.location + file +
-                 " is secret, but its directory is too large to be sealed; move the file, or "
-                 "bind only what the service needs");
+  return {};
 }
 
 Labels logins_to_seal(const Console& console, const std::string& stack,
@@ -198,42 +204,23 @@ static Status pack_stack(const Console& console, const std::string& name,
   const PrivateValues private_values(project);
   BindOptions binds = options.binds;
   binds.signing_key = os::read_small_file(key_file).value_or("");
-  ES_TRY(const auto objects, plan_with_warnings(console, project, binds));
+  ES_TRY(auto objects, plan_with_warnings(console, project, binds));
   for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
   if (!options.is_sealed && !options.has_public_values)
     ES_CHECK(private_values.check_public(objects, options.builds));
-  const PrivateValues* const protected_values =
-      options.has_public_values ? nullptr : &private_values;
   Json list = Json::array();
+  ES_CHECK(pack_bound_paths(name, options, objects, contents));
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null() && !options.is_sealed)
       return invalid(one.location +
                      "a bundle cannot contain secrets unless it is sealed; add --site SITE.pub, or "
                      "mark this one as external");
-    if (one.kind == kBindKind && one.spec.contains("Error"))
-      return invalid(one.location + text_at(one.spec, "/Error"));
-    if (one.kind == kBindKind && one.spec.contains("Image")) {
-      if (options.is_sealed) ES_CHECK(check_unsealed_source(one, objects, protected_values));
-      Result<Content> image = pack_bind_source(one, options.shared);
-      if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
-      contents.push_back(std::move(*image));
-      if (options.is_sealed)
-        console.warn(one_line("WARNING: " + one.location + one.name +
-                              " is so large that it travels as an image, which is not sealed") +
-                     "\n");
-    }
-    Json& packed = list.emplace_back();
-    packed["Kind"] = one.kind;
-    packed["Name"] = one.name;
-    packed["Spec"] = one.spec;
-    // A site would fetch the long list with each release, and only a volume has a use for it.
-    if (one.kind == kBindKind && one.spec.contains("Image") &&
-        text_at(one.spec, "/Use") == kBindAsDirectory)
-      packed["Spec"].erase("Files");
+    list.push_back({{"Kind", one.kind}, {"Name", one.name}, {"Spec", one.spec}});
   }
   const ReleaseOrigin origin = origin_of(project.directory);
   list[0]["User"] = origin.user;
   list[0]["Commit"] = origin.commit;
+  if (options.binds.is_forced) list[0]["Forced"] = true;
   if (options.with_registry_auth) list[0]["Logins"] = logins_to_seal(console, name, objects);
   ES_TRY(auto built, save_images(console, project, objects, {options.builds, false},
                                  options.platforms.empty() ? std::vector<std::string>{"linux/arm64"}

@@ -8,9 +8,9 @@
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/text_file.h"
+#include "services/client/bundles/literal_secrets.h"
 #include "services/client/compose/dotenv.h"
 #include "services/client/console/document.h"
-#include "services/client/stack/bind_sources.h"
 
 namespace es::client::bundles {
 
@@ -37,15 +37,6 @@ const Value* find_variable(const Value& value) {
     if (const Value* const found = find_variable(child)) return found;
   }
   return nullptr;
-}
-
-layers::FileList files_of(const StackObject& source) {
-  return layers::parse_file_list(from_base64(text_at(source.spec, "/Files")).value_or(""))
-      .value_or({});
-}
-
-std::string title_of(const StackObject& source, const std::string& path) {
-  return path == layers::kSingleFilePath ? source.name : source.name + path;
 }
 
 std::string remedy() {
@@ -153,29 +144,25 @@ Status PrivateValues::check_public(const std::vector<StackObject>& objects, bool
   if (found != nullptr)
     return found->make_error("this takes a value from a file of variables or from the environment" +
                              remedy());
-  for (const StackObject& one : objects) {
-    const std::string file = one.kind == kBindKind ? find_file(one) : "";
+  ES_TRY(const std::vector<BoundPath> paths, bound_paths_of(objects));
+  for (const BoundPath& one : paths) {
+    const std::string file = find_file(one);
     if (!file.empty()) return invalid(one.location + file + " has variables" + remedy());
   }
-  return {};
+  ES_TRY(const std::string literal, find_literal_secret(objects));
+  return literal.empty() ? Status() : invalid(literal + remedy());
 }
 
-std::string PrivateValues::find_file(const StackObject& source) const {
-  for (const auto& [path, file] : files_of(source)) {
-    const bool has_content = file.kind == layers::TarEntry::Kind::kFile && file.size_bytes > 0;
-    if (has_content && title_of(source, path).ends_with("/.env")) return title_of(source, path);
-  }
-  return find_content(source, contents_);
-}
-
-std::string find_content(const StackObject& source, const std::vector<std::string>& contents) {
+std::string PrivateValues::find_file(const BoundPath& source) const {
   std::set<std::string> digests;
-  for (const std::string& content : contents) {
+  for (const std::string& content : contents_) {
     layers::StringSource bytes(content);
     digests.insert(layers::content_digest(bytes).value_or(""));
   }
-  for (const auto& [path, file] : files_of(source)) {
-    if (file.size_bytes > 0 && digests.contains(file.digest)) return title_of(source, path);
+  for (const auto& [path, file] : source.content.file_list()) {
+    if (file.kind == layers::TarEntry::Kind::kFile && file.size_bytes > 0 &&
+        (source.title_of(path).ends_with("/.env") || digests.contains(file.digest)))
+      return source.title_of(path);
   }
   return {};
 }

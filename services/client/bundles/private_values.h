@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "services/client/compose/stack.h"
+#include "services/client/stack/project_path.h"
 
 namespace es::client::bundles {
 
@@ -21,11 +22,10 @@ class PrivateValues {
   // but never the value.
   Status check_public(const std::vector<compose::StackObject>& objects, bool builds) const;
 
+ private:
   // Returns the name of a file of variables in a bind source, such as "./app/.env"; empty if there
   // is none.
-  std::string find_file(const compose::StackObject& source) const;
-
- private:
+  std::string find_file(const BoundPath& source) const;
   const compose::Value* find_in_service(const compose::Value& service, bool builds) const;
   const compose::Value* find_in_definitions(const std::vector<compose::StackObject>& objects) const;
   bool is_passed_on(const compose::Value& list, const compose::Value& entry) const;
@@ -35,9 +35,5 @@ class PrivateValues {
   const compose::Value document_;      // a copy, because planning rewrites that of the project
   std::vector<std::string> contents_;  // of the files of variables
 };
-
-// Like PrivateValues::find_file(), but only for the files that have one of `contents`.
-std::string find_content(const compose::StackObject& source,
-                         const std::vector<std::string>& contents);
 
 }  // namespace es::client::bundles

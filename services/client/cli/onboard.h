@@ -47,6 +47,7 @@ struct Onboard {
   Status (*adopt_project)(const Console& console, const std::string& endpoint,
                           const compose::Project& project, schema::ReleaseRequest& request,
                           StackObjects& created);
+  Status (*retire_containers)(const Console& console, const compose::Project& project);
   Status (*copy_data_directory)(const Console& console, const std::string& directory,
                                 backup::Selection selection, backup::BackupWriter& out);
 };

@@ -14,6 +14,7 @@
 #include "services/client/console/document.h"
 #include "services/client/engine/signing_key.h"
 #include "services/client/stack/file_image.h"
+#include "services/client/stack/git_files.h"
 #include "services/shared/config/settings.h"
 
 namespace es::client {
@@ -68,58 +69,57 @@ std::string path_from(std::string directory, const std::string& path) {
 }
 
 // An ordinary config is enough for most read-only files. Users can inspect it.
-Status add_plain_file(const std::string& path, const struct stat& info, Json& spec) {
+Status add_plain_file(const struct stat& info, ProjectPath& out) {
   if (info.st_size == 0 || static_cast<uint64_t>(info.st_size) > kBindPartBytes) return {};
-  ES_TRY(const std::string content, os::read_file(path, kBindPartBytes));
-  spec["Archive"] = text_at(spec, "/Data");
-  spec["Data"] = base64(content);
-  spec["Owner"]["UID"] = std::to_string(info.st_uid);
-  spec["Owner"]["GID"] = std::to_string(info.st_gid);
-  spec["Owner"]["Mode"] = info.st_mode & 0777;
+  ES_TRY(const std::string content, os::read_file(out.path, kBindPartBytes));
+  out.archive = std::exchange(out.data, base64(content));
+  out.owner = PlainFileOwner{std::to_string(info.st_uid), std::to_string(info.st_gid),
+                             static_cast<uint32_t>(info.st_mode & 0777)};
   return {};
 }
 
 // The tag of the image is the digest of the list, so that a fresh checkout finds the same image.
-Status read_source(const BindSource& source, const std::string& repository, Json& spec) {
+Status read_source(const BindSource& source, const std::string& repository, ProjectPath& out) {
   ES_CHECK(source.status);
   if (source.is_missing) {
     // Services that share a new directory may run as different users.
-    spec["Data"] = base64(
+    out.data = base64(
         layers::pack_empty_directory(source.is_volume && source.mount_count > 1 ? 0777 : 0755));
     return {};
   }
   if (!S_ISDIR(source.info.st_mode) && !S_ISREG(source.info.st_mode))
     return invalid("it is neither a file nor a directory");
-  ES_TRY(const layers::FileList files, layers::list_files(walk_of(spec)));
+  ES_TRY(const layers::FileList files, layers::list_files(out.walk()));
   const std::string list = layers::print_file_list(files);
-  spec["Files"] = base64(list);
+  out.files = base64(list);
+  // A read-only path may still have the volume of an earlier deploy.
+  out.tracked_data = tracked_data_of(out, files);
   uint64_t bytes = 0;
   for (const auto& [path, file] : files) bytes += file.size_bytes;
   if (bytes <= kMaxConfigContentBytes) {
-    const Result<std::string> archive = layers::pack_tree(walk_of(spec));
+    const Result<std::string> archive = layers::pack_tree(out.walk());
     if (!archive.ok() && archive.error().code != Errc::kLimit) return archive.error();
-    if (archive.ok()) spec["Data"] = base64(*archive);
+    if (archive.ok()) out.data = base64(*archive);
   }
-  if (!spec.contains("Data"))
-    spec["Image"] = repository + ":" + layers::digest_of(list).substr(sizeof "sha256", 24);
-  else if (text_at(spec, "/Use") == kBindAsFile)
-    return add_plain_file(text_at(spec, "/Path"), source.info, spec);
+  if (out.data.empty())
+    out.image = repository + ":" + layers::digest_of(list).substr(sizeof "sha256", 24);
+  else if (out.use == PathUse::kFile)
+    return add_plain_file(source.info, out);
   return {};
 }
 
-Status check_for_secrets(const std::string& name, const Json& spec, const BindOptions& options,
+Status check_for_secrets(const BoundPath& source, const BindOptions& options,
                          std::vector<std::string>& warnings) {
   constexpr size_t kMaxSecretFileBytes = 16 << 10;
-  for (const auto& [listed, file] :
-       layers::parse_file_list(from_base64(text_at(spec, "/Files")).value_or("")).value_or({})) {
+  for (const auto& [listed, file] : source.content.file_list()) {
     const std::string path = listed == layers::kSingleFilePath ? "" : listed;
-    const std::string title = name + path;
+    const std::string title = source.title_of(listed);
     if (title.ends_with("/.env") || title.ends_with("/.git"))
       warnings.push_back(
           "WARNING: " + title +
           " is packed with the stack, and not encrypted; bind only what the service needs");
     if (file.kind == layers::TarEntry::Kind::kFile && file.size_bytes < kMaxSecretFileBytes &&
-        is_own_secret(os::read_small_file(text_at(spec, "/Path") + path).value_or(""), options))
+        is_own_secret(os::read_small_file(source.content.path + path).value_or(""), options))
       return invalid(title +
                      " has a secret key of edgeswarm, and would be packed with the stack; move it "
                      "out of the project, as to ~/.config/edgeswarm");
@@ -138,33 +138,31 @@ void add_bind_sources(compose::Project& project, std::vector<compose::StackObjec
   const BindSources sources = find_bind_sources(objects);
   for (const auto& [path, source] : sources) {
     const std::string name = path_from(project.directory, path);
-    Json spec;
-    spec["Path"] = path;
-    spec["Missing"] = source.is_missing;
-    spec["Use"] = source.is_volume                                    ? kBindAsVolume
-                  : source.is_missing || S_ISDIR(source.info.st_mode) ? kBindAsDirectory
-                  : source.is_written                                 ? kBindAsFileVolume
-                                                                      : kBindAsFile;
-
+    BoundPath bound{name, source.location, {}};
+    ProjectPath& out = bound.content;
+    out.path = path;
+    out.is_missing = source.is_missing;
+    out.use = source.is_volume                                    ? PathUse::kVolume
+              : source.is_missing || S_ISDIR(source.info.st_mode) ? PathUse::kDirectory
+              : source.is_written                                 ? PathUse::kFileVolume
+                                                                  : PathUse::kFile;
     for (const auto& [other_path, other] : sources) {
       if (const std::string rest = path_below(path, other_path); other.is_volume && !rest.empty())
-        spec["Emptied"].push_back(rest);
+        out.emptied.push_back(rest);
     }
-    if (const Status read = read_source(source, file_image_repository(project.name, name), spec);
+    if (const Status read = read_source(source, file_image_repository(project.name, name), out);
         !read.ok()) {
-      spec["Error"] = "cannot mount " + name + ": " + read.error().message +
-                      "; put it into the image, or copy it to the node and bind its absolute path" +
-                      (source.is_volume ? ", or use a named volume and `edgeswarm cp`" : "");
+      out.error = "cannot mount " + name + ": " + read.error().message +
+                  "; put it into the image, or copy it to the node and bind its absolute path" +
+                  (source.is_volume ? ", or use a named volume and `edgeswarm cp`" : "");
     }
     // A checkout often has an empty ./data, which is not meant to replace the database.
-    if (options.replaces_files && !text_at(spec, "/Files").empty()) spec["Replaces"] = true;
-    if (options.on_conflict != ConflictChoice::kNone)
-      spec["OnConflict"] = std::string(to_string(options.on_conflict));
-    if (options.is_forced) spec["Forced"] = true;
-    if (const Status checked = check_for_secrets(name, spec, options, project.warnings);
-        !checked.ok())
-      spec["Error"] = checked.error().message;
-    objects.push_back({kBindKind, name, source.location, std::move(spec)});
+    out.replaces = options.replaces_files && !out.files.empty();
+    out.on_conflict = options.on_conflict;
+    out.is_forced = options.is_forced;
+    if (const Status checked = check_for_secrets(bound, options, project.warnings); !checked.ok())
+      out.error = checked.error().message;
+    objects.push_back(stack_object_of(bound));
   }
 }
 

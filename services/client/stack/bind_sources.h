@@ -8,28 +8,9 @@
 
 #include "core/model/config_archive.h"
 #include "services/client/compose/stack.h"
+#include "services/client/stack/project_path.h"
 
 namespace es::client {
-
-// The kind of a StackObject that describes one such path. Its name is the path from the project's
-// directory, such as "./conf". Its specification has these members:
-//   Path     absolute, as in the mounts of the services
-//   Use      kBindAsFile or kBindAsDirectory, which are read-only; kBindAsVolume or kBindAsFileVolume
-//   Missing  true if the path does not exist
-//   Emptied  the paths in it that are volumes of their own, such as "/a/b"
-//   Files    base64: a layers::FileList; a bundle omits it for a read-only directory with an Image
-//   Data     base64: an archive (core/model/config_archive.h), or with Owner a plain file
-//   Owner    UID, GID and Mode of a plain file
-//   Archive  with Owner: base64 of the archive of that file
-//   Image    instead of Data, if it is large: the name of its image (file_image.h)
-//   Replaces true with --replace-files
-//   OnConflict, Forced  see BindOptions; only if they are set
-//   Error    instead of Data: why it cannot travel, with the remedy
-constexpr const char* kBindKind = "bind";
-constexpr const char* kBindAsFile = "file";
-constexpr const char* kBindAsDirectory = "directory";
-constexpr const char* kBindAsVolume = "volume";
-constexpr const char* kBindAsFileVolume = "file-volume";
 
 // Must stay below the daemon's limit for a config.
 constexpr size_t kBindPartBytes = 1'000'000;
@@ -40,7 +21,7 @@ std::string path_below(const std::string& directory, const std::string& path);
 struct BindOptions {
   bool replaces_files = false;
   ConflictChoice on_conflict = ConflictChoice::kNone;
-  bool is_forced = false;        // A mount may get this source in the place of one with data.
+  bool is_forced = false;        // A service may start without data that it has had.
   std::string signing_key = {};  // the text of one that may lack kSigningKeyMark
 };
 

@@ -114,11 +114,12 @@ Result<schema::ReleaseResponse> post_release(const Console& console, EngineClien
 }
 
 Result<Submission> submit_release(const Console& console, EngineClient& engine,
-                                  const std::string& endpoint, schema::ReleaseRequest request) {
+                                  const std::string& endpoint, schema::ReleaseRequest request,
+                                  bool is_forced) {
   std::vector<Merge> merges;
   for (auto& [stack, objects] : request.stacks)
     ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, request,
-                           objects, merges));
+                           is_forced, objects, merges));
   for (std::vector<std::string> missing;;) {
     ES_TRY(schema::ReleaseResponse response,
            post_release(console, engine, "/edgeswarm/v1/releases",

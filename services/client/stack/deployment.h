@@ -33,10 +33,11 @@ struct Submission {
 };
 
 // Resolves the relative bind mounts of the stacks, submits them, and prints what changes.
-// `endpoint` is where the images of large bind sources are loaded. Errors:
+// `endpoint` is where the images of large bind sources are loaded. See BindOptions::is_forced. Errors:
 // those of resolve_binds() and post_release().
 Result<Submission> submit_release(const Console& console, EngineClient& engine,
-                                  const std::string& endpoint, schema::ReleaseRequest request);
+                                  const std::string& endpoint, schema::ReleaseRequest request,
+                                  bool is_forced);
 
 inline std::string stack_path(const std::string& stack) {
   return "/edgeswarm/v1/stacks/" + path_escape(stack);

@@ -13,8 +13,8 @@ namespace {
 // The configuration names the digest of the layer, so it comes after the layer.
 class FileImageArchive final : public layers::TarWriter {
  public:
-  FileImageArchive(const Json& source, uint64_t layer_bytes)
-      : name_(text_at(source, "/Image")), tree_(walk_of(source), true), layer_bytes_(layer_bytes) {}
+  FileImageArchive(const ProjectPath& source, uint64_t layer_bytes)
+      : name_(source.image), tree_(source.walk(), true), layer_bytes_(layer_bytes) {}
 
  private:
   struct LayerContent final : layers::ByteSource {
@@ -71,14 +71,8 @@ std::string file_image_repository(const std::string& stack, const std::string& r
   return name + layers::digest_of(stack + "/" + relative_path).substr(sizeof "sha256", 8);
 }
 
-layers::SortedWalk walk_of(const Json& source) {
-  std::vector<std::string> emptied;
-  for (const Json& path : value_at(source, "/Emptied")) emptied.push_back(text_of(path));
-  return {text_at(source, "/Path"), std::move(emptied)};
-}
-
-Result<std::unique_ptr<layers::ByteSource>> open_file_image(const Json& source) {
-  layers::PackedTree tree(walk_of(source), true);
+Result<std::unique_ptr<layers::ByteSource>> open_file_image(const ProjectPath& source) {
+  layers::PackedTree tree(source.walk(), true);
   for (uint64_t bytes = 0; bytes <= layers::LayerLimits().max_bytes;) {
     ES_TRY(const std::string_view chunk, tree.next());
     if (chunk.empty())

@@ -6,19 +6,16 @@
 #include <memory>
 #include <string>
 
-#include "platform/linux/layers/packed_tree.h"
-#include "services/shared/json/json_fwd.h"
+#include "platform/linux/layers/byte_source.h"
+#include "services/client/stack/project_path.h"
 
 namespace es::client {
 
 // Returns the name without a tag of all images of a bind source such as "./data".
 std::string file_image_repository(const std::string& stack, const std::string& relative_path);
 
-// `source` is the specification of an object of kBindKind (bind_sources.h).
-layers::SortedWalk walk_of(const json::Json& source);
-
-// Returns an archive for `image load`, with the name in the member Image. It reads the files once
+// Returns an archive for `image load`, with the name in ProjectPath::image. It reads the files once
 // at once, and again while it is read. Errors: kLimit, kNotFound, kIo.
-Result<std::unique_ptr<layers::ByteSource>> open_file_image(const json::Json& source);
+Result<std::unique_ptr<layers::ByteSource>> open_file_image(const ProjectPath& source);
 
 }  // namespace es::client

@@ -1,12 +1,10 @@
 #include "services/client/stack/merge_preview.h"
 
-#include <algorithm>
 #include "core/base/base64.h"
 #include "core/base/printable.h"
-#include "core/base/text.h"
-#include "platform/linux/layers/file_list.h"
 #include "services/client/console/document.h"
-#include "services/client/stack/bind_sources.h"
+#include "services/client/stack/git_files.h"
+#include "services/client/stack/relative_binds.h"
 #include "services/shared/json/response.h"
 #include "services/shared/schema/stack.h"
 
@@ -16,36 +14,30 @@ namespace {
 
 constexpr int kPreviewTimeoutMs = 600'000;  // the node may have to read every file
 
-std::string files_text(int64_t count) {
-  return std::to_string(count) + (count == 1 ? " file" : " files");
-}
-
 Result<schema::MergePreview> ask_node(EngineClient& engine, const schema::VolumeOverview& copy,
-                                      const Json& source) {
-  if (source.contains("Image") && !source.contains("Files"))
+                                      const ProjectPath& source) {
+  if (!source.image.empty() && source.files.empty())
     return not_found("the bundle does not list its files");
   http::ClientRequest request;
   request.method = "PUT";
   request.target = "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/merge-preview" +
                    query({{"node", copy.node_id.to_string()}});
-  request.body = from_base64(text_at(source, "/Files")).value_or("") + '\0';
+  request.body = from_base64(source.files).value_or("") + '\0';
   request.timeout_ms = kPreviewTimeoutMs;
   ES_TRY(const http::Response response, engine.request(std::move(request)));
   return read_as<schema::MergePreview>(json::parse_response(response.body));
 }
 
-void print_counts(const Console& console, const std::string& name, const std::string& node,
-                  const schema::MergePreview& preview) {
-  const auto print = [&](const std::string& text) { console.out("  " + one_line(text) + "\n"); };
-  if (preview.changed_files > 0)
-    print("updates " + files_text(preview.changed_files) + " on " + node);
-  if (preview.dropped_files > 0)
-    print("removes " + files_text(preview.dropped_files) + " that " + name + " no longer has");
-  if (preview.replaced_files + preview.dropped_files > 0)
-    print("sets the old ones aside in " + preview.replaced_directory);
-  if (preview.obsolete_files > 0)
-    print("keeps " + files_text(preview.obsolete_files) + " that " + name +
-          " no longer has; `stack rollback` or `stack run` can remove them");
+// A bundle has come without its repository.
+CopyFacts gather_facts(EngineClient& engine, const MergeQuestion& question,
+                       const schema::VolumeOverview& copy) {
+  const ProjectPath& source = question.source.content;
+  CopyFacts facts{copy.node, ask_node(engine, copy, source)};
+  if (!facts.preview.ok() || !question.can_ask || source.is_missing) return facts;
+  std::vector<std::string> missing = facts.preview->dropped;
+  missing.insert(missing.end(), facts.preview->obsolete.begin(), facts.preview->obsolete.end());
+  if (!missing.empty()) facts.git = find_ignored_files(source, missing);
+  return facts;
 }
 
 }  // namespace
@@ -62,58 +54,33 @@ Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engin
 }
 
 bool may_be_written(EngineClient& engine, const schema::VolumeOverview& copy) {
-  const auto preview = ask_node(engine, copy, Json::object());
+  const auto preview = ask_node(engine, copy, {});
   return preview.ok() ? !preview->is_unwritten : copy.state != CopyState::kExempt;
 }
 
-Status describe_merge(const Console& console, EngineClient& engine, Merge& merge) {
-  const std::string& name = merge.source.name;
-  const auto warn = [&](const std::string& text) {
-    if (merge.warnings.insert(text).second) console.warn("WARNING: " + one_line(text) + "\n");
-  };
-  for (const schema::VolumeOverview& copy : merge.copies) {
-    const auto preview = ask_node(engine, copy, merge.source.spec);
-    if (!preview.ok()) {
-      warn(merge.source.location + "cannot compare " + name + " with its volume (" +
-           preview.error().message + "); what a container has changed stays");
-      continue;
-    }
-    const auto conflicts = static_cast<size_t>(
-        std::clamp<int64_t>(preview->conflict_count, 0, std::ssize(preview->left_out)));
-    const std::string choice = text_at(merge.source.spec, "/OnConflict");
-    std::vector<std::string> paths;
-    paths.reserve(preview->left_out.size());
-    for (const std::string& path : preview->left_out)
-      paths.push_back(name + (path == layers::kSingleFilePath ? "" : path));
-    const int64_t unnamed = preview->conflict_count - static_cast<int64_t>(conflicts);
-    const std::string conflicting =
-        joined_with({paths.begin(), paths.begin() + static_cast<ptrdiff_t>(conflicts)}, ", ") +
-        (unnamed > 0 ? " and " + files_text(unnamed) + " more" : "");
-    if (conflicts > 0 && choice.empty())
-      return conflict(
-          merge.source.location + "both the project and a container on " + copy.node +
-          " have changed " + conflicting +
-          "; `--on-conflict project` sets the container's version aside, and `--on-conflict "
-          "board` keeps it; `edgeswarm cp` fetches it");
-    if (!merge.is_described) print_counts(console, name, copy.node, *preview);
-    if (!merge.is_described && conflicts > 0)
-      console.out("  " +
-                  one_line(choice == "board" ? "keeps the container's version of " + conflicting
-                                             : "sets the container's version of " + conflicting +
-                                                   " aside in " + preview->replaced_directory) +
-                  "\n");
-    for (size_t i = conflicts; i < paths.size(); ++i)
-      warn(paths[i] + " is not deployed, because a container on " + copy.node +
-           " has changed it, or data beside it");
-    if (const int64_t more = preview->left_out_count - std::ssize(paths) - unnamed; more > 0)
-      warn("the same holds for " + files_text(more) + " more");
-    if (preview->left_out_count > preview->conflict_count)
-      warn(
-          "`edgeswarm cp` replaces one file; --replace-files would set the data of all relative "
-          "paths aside");
+// The name only rules a volume out, because a user may give a named volume such a name.
+bool has_project_data(EngineClient& engine, const std::string& stack,
+                      const schema::VolumeOverview& copy) {
+  if (!is_bind_volume_name(stack, copy.name)) return false;
+  const auto preview = ask_node(engine, copy, {});
+  return preview.ok() ? !preview->is_unwritten && !preview->is_plain
+                      : copy.state != CopyState::kExempt;
+}
+
+Result<std::optional<MergeChoices>> describe_merge(const Console& console, EngineClient& engine,
+                                                   Merge& merge) {
+  std::vector<CopyFacts> facts;
+  facts.reserve(merge.copies.size());
+  for (const schema::VolumeOverview& copy : merge.copies)
+    facts.push_back(gather_facts(engine, merge.question, copy));
+  ES_TRY(MergeDecision decision, decide_merge(merge.question, facts));
+  if (!std::exchange(merge.is_described, true)) {
+    for (const std::string& line : decision.lines) console.out("  " + one_line(line) + "\n");
   }
-  merge.is_described = true;
-  return {};
+  for (const std::string& text : decision.warnings) {
+    if (merge.warnings.insert(text).second) console.warn("WARNING: " + one_line(text) + "\n");
+  }
+  return std::move(decision.choices);
 }
 
 }  // namespace es::client

@@ -2,12 +2,14 @@
 // Asks the nodes what a deploy does to the volume of a relative bind mount
 // (docs/internals/design/releases.md#project-files).
 
-#include <string>
-
+#include <optional>
 #include <set>
-#include "services/client/compose/stack.h"
+#include <string>
+#include <vector>
+
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"
+#include "services/client/stack/merge_decision.h"
 #include "services/shared/schema/volume_copy.h"
 
 namespace es::client {
@@ -17,19 +19,23 @@ namespace es::client {
 Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engine,
                                                              const std::string& prefix);
 
-// A source, which is an object of kBindKind, whose content a deploy changes in its volume.
+// A source whose content a deploy changes in its volume.
 struct Merge {
-  compose::StackObject source;
+  MergeQuestion question;
   std::vector<schema::VolumeOverview> copies;
   bool is_described = false;
   std::set<std::string> warnings = {};  // those that were printed
 };
 
-// Prints which files arrive in the copies of the volume, and which do not. The node decides only
-// after the old task has closed its files, so call this again after the release. It then prints only
-// what is new. A node that does not answer causes a warning. Errors: kConflict if a container has changed
-// a file that the project has changed, too, and the user has not chosen a version.
-Status describe_merge(const Console& console, EngineClient& engine, Merge& merge);
+// Gathers the facts for decide_merge(), prints its decision, and returns the choices for the node. The
+// node merges only after the old task has closed its files, so call this again after the release. It
+// then prints only the new warnings. Errors: those of decide_merge().
+Result<std::optional<MergeChoices>> describe_merge(const Console& console, EngineClient& engine,
+                                                   Merge& merge);
+
+// Returns true if the copy is that of a bound path of the stack, and a container may have written to it.
+bool has_project_data(EngineClient& engine, const std::string& stack,
+                      const schema::VolumeOverview& copy);
 
 // Returns false only if the node of the copy confirms that no container has written to it.
 bool may_be_written(EngineClient& engine, const schema::VolumeOverview& copy);

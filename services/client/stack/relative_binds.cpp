@@ -11,6 +11,7 @@
 #include "core/model/mount.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
+#include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archive_upload.h"
@@ -19,8 +20,8 @@
 #include "services/client/spec/flag.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/client/stack/file_image.h"
-#include "services/client/stack/in_place.h"
 #include "services/client/stack/merge_preview.h"
+#include "services/client/stack/mount_changes.h"
 #include "services/client/stack/stack_objects.h"
 
 namespace es::client {
@@ -49,14 +50,6 @@ std::string bind_object_name(const std::string& stack, const std::string& relati
   return text + digest.substr(digest.size() - kHashDigits);
 }
 
-// Returns true if the name has the form of those that RelativeBind::volume_name() returns.
-bool is_bind_volume_name(const std::string& stack, std::string_view name) {
-  if (name.ends_with("-file")) name.remove_suffix(5);
-  if (name.size() <= kHashDigits || !name.starts_with((stack + "_").substr(0, kMaxBindTextBytes)))
-    return false;
-  return name.find_last_not_of("0123456789abcdef") + 1 + kHashDigits == name.size();
-}
-
 bool has_mount_of(const Json& spec, const std::string& source) {
   return std::ranges::any_of(value_at(spec, kServiceMounts), [&](const Json& mount) {
     return text_at(mount, "/Source") == source;
@@ -72,10 +65,13 @@ struct Delivery {
   ConflictChoice on_conflict = ConflictChoice::kNone;
   // Of the deployed parts. After a rollback, their names belong to later versions.
   std::vector<std::string> config_ids = {};
+  std::string choices_id =
+      {};                    // This is the deployed config with the MergeChoices, if there is one.
+  std::string choices = {};  // These are the encoded MergeChoices that the deploy sends.
 };
 
 struct RelativeBind {
-  StackObject source;
+  BoundPath source;
   std::string path;         // absolute
   std::string object_name;  // with a suffix, the name of its configs and of a file's volume
   bool is_file = false;
@@ -88,11 +84,13 @@ struct RelativeBind {
   bool is_shared = false;  // several services see it, so they need one node from the start
 
   std::string part_name(size_t part) const { return object_name + "." + std::to_string(part); }
+  std::string choices_name() const { return object_name + ".keep"; }
   std::string volume_name() const { return is_file ? object_name + "-file" : object_name; }
-  bool is_plain() const { return !is_volume && source.spec.contains("Owner"); }
+  bool is_plain() const { return !is_volume && source.content.owner; }
   std::string data() const {
-    const bool takes_archive = is_volume && source.spec.contains("Archive");
-    return from_base64(text_at(source.spec, takes_archive ? "/Archive" : "/Data")).value_or("");
+    const ProjectPath& content = source.content;
+    return from_base64(is_volume && !content.archive.empty() ? content.archive : content.data)
+        .value_or("");
   }
 };
 
@@ -102,24 +100,34 @@ class BindResolver {
                const schema::ReleaseRequest& request, std::vector<Merge>& merges)
       : console_(console), engine_(engine), stack_(stack), request_(request), merges_(merges) {}
 
-  Status run(const std::string& endpoint, std::vector<StackObject>& objects) {
-    for (const StackObject& one : objects) {
-      if (one.kind != kBindKind) continue;
-      const std::string use = text_at(one.spec, "/Use");
-      binds_.push_back({one, text_at(one.spec, "/Path"), bind_object_name(stack_, one.name),
-                        use == kBindAsFile || use == kBindAsFileVolume,
-                        use == kBindAsVolume || use == kBindAsFileVolume});
+  Status run(const std::string& endpoint, bool is_forced, std::vector<StackObject>& objects) {
+    ES_TRY(std::vector<BoundPath> paths, bound_paths_of(objects));
+    for (BoundPath& one : paths) {
+      // The bundles of earlier versions have the user's word only here.
+      is_forced = is_forced || one.content.is_forced;
+      RelativeBind& bind = binds_.emplace_back();
+      bind.path = one.content.path;
+      bind.object_name = bind_object_name(stack_, one.name);
+      bind.is_file = one.content.is_file();
+      bind.is_volume = one.content.is_writable();
+      bind.source = std::move(one);
     }
-    if (binds_.empty()) return {};
     ES_CHECK(read_cluster());
     std::vector<StackObject> resolved;
     for (RelativeBind& bind : binds_) {  // a directory comes before all that is in it
       ES_CHECK(decide(bind, objects));
-      ES_CHECK(check_hides_no_data(bind, objects));
       console_.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
       if (!bind.is_kept) ES_CHECK(plan_delivery(bind, resolved));
       ES_CHECK(check_orphans(bind, objects));
     }
+    // No image is sent for a deploy that is refused.
+    for (StackObject one : objects) {
+      const auto deployed = deployed_.find(one.name);
+      if (is_forced || one.kind != "service" || deployed == deployed_.end()) continue;
+      ES_CHECK(rewrite(one));
+      ES_CHECK(check_keeps_data(engine_, stack_, deployed->second, one));
+    }
+    if (binds_.empty()) return {};
     for (RelativeBind& bind : binds_) {
       if (const Status loaded = load_image(endpoint, bind); !loaded.ok())
         return prefixed(bind.source.location + bind.source.name + ": ", loaded.error());
@@ -134,9 +142,15 @@ class BindResolver {
 
  private:
   Status read_cluster() {
-    ES_TRY(copies_, copies_with_data(engine_, stack_.substr(0, kMaxBindTextBytes)));
     const std::string filter = query({{"filters", filters_document({stack_filter(stack_)})}});
-    ES_TRY(deployed_, deployed_specs(engine_, stack_));
+    ES_CHECK(engine_.for_each("/services" + filter, [&](const Json& service) {
+      deployed_[text_at(service, "/Spec/Name")] = {
+          ServiceId::parse(text_at(service, "/ID")).value_or(ServiceId()),
+          value_at(service, "/Spec")};
+      return Status();
+    }));
+    if (binds_.empty()) return {};
+    ES_TRY(copies_, copies_with_data(engine_, stack_.substr(0, kMaxBindTextBytes)));
     return engine_.for_each("/tasks" + filter, [&](const Json& task) {
       if (text_at(task, "/Status/ContainerStatus/ContainerID").empty()) return Status();
       for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts"))
@@ -147,7 +161,9 @@ class BindResolver {
   }
 
   const Json& deployed_spec(const std::string& service) const {
-    return json::member(deployed_, service.c_str());
+    static const Json kNone;
+    const auto found = deployed_.find(service);
+    return found == deployed_.end() ? kNone : found->second.spec;
   }
 
   // A service that has data in the directory keeps it there, and others must see the same data.
@@ -164,7 +180,8 @@ class BindResolver {
 
   // Returns what a deployed service merges into the volume; nothing if none mounts that.
   std::optional<Delivery> find_delivery(const RelativeBind& bind) const {
-    for (const Json& spec : deployed_) {
+    for (const auto& [name, service] : deployed_) {
+      const Json& spec = service.spec;
       if (!has_mount_of(spec, bind.volume_name())) continue;
       Delivery found{ArchiveUse::kFill};
       for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
@@ -183,6 +200,10 @@ class BindResolver {
           found = {image->target.use, 0, image->reference, image->target.serial,
                    image->target.on_conflict};
       }
+      for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
+        if (text_at(config, "/ConfigName") == bind.choices_name())
+          found.choices_id = text_at(config, "/ConfigID");
+      }
       return found;
     }
     return std::nullopt;
@@ -190,7 +211,7 @@ class BindResolver {
 
   Status decide(RelativeBind& bind, const std::vector<StackObject>& objects) {
     // A fresh checkout may lack a file that was deployed before.
-    if (flag_at(bind.source.spec, "/Missing")) {
+    if (bind.source.content.is_missing) {
       bind.is_file = true;
       bind.is_file = find_delivery(bind).has_value();
     }
@@ -223,125 +244,95 @@ class BindResolver {
     return {};
   }
 
-  // Returns an error if the deployed mount has data that its container would no longer find at `bind`.
-  Status check_predecessor(const RelativeBind& bind, const StackObject& service,
-                           const Json& old) const {
-    const std::string source = text_at(old, "/Source");
-    const std::string refusal = service.location + bind.source.name +
-                                " would start without the data that " + service.name + " has at " +
-                                text_at(old, "/Target");
-    const char* const insist = "; to start without it, add --force";
-    // Another checkout has the same project under another absolute path.
-    if (text_at(old, "/Type") == "bind" && !flag_at(old, "/ReadOnly") && source != bind.path &&
-        bind.source.name.starts_with("./") && source.ends_with(bind.source.name.substr(1)))
-      return precondition(refusal + "; to keep it, bind " + source + insist);
-    if (!is_bind_volume_name(stack_, source) || source == bind.volume_name()) return {};
-    for (const schema::VolumeOverview& copy : copies_) {
-      if (copy.name != source || !may_be_written(engine_, copy)) continue;
-      return precondition(refusal +
-                          "; to keep it, bind the old path again, or run `edgeswarm stack stop " +
-                          stack_ + "`, and then `edgeswarm volume export " + source +
-                          " - | edgeswarm volume import --node " + copy.node + " " +
-                          bind.volume_name() + " -`" + insist);
+  Status read_deployed_configs() {
+    std::vector<std::string> ids;
+    for (const RelativeBind& one : binds_) {
+      const Delivery delivery = find_delivery(one).value_or(Delivery());
+      for (const std::string& id : delivery.config_ids) ids.push_back("id=" + id);
+      if (!delivery.choices_id.empty()) ids.push_back("id=" + delivery.choices_id);
     }
-    return {};
+    return engine_.for_each(
+        "/configs" + query({{"filters", filters_document(ids)}}), [&](const Json& one) {
+          configs_[text_at(one, "/ID")] = from_base64(text_at(one, "/Spec/Data")).value_or("");
+          return Status();
+        });
   }
 
-  // A volume that no deploy has made has data that the user has imported for this purpose.
-  Status check_hides_no_data(const RelativeBind& bind,
-                             const std::vector<StackObject>& objects) const {
-    if (flag_at(bind.source.spec, "/Forced") || bind.is_kept ||
-        std::ranges::count(bind.copies, CopyState::kUnbound, &schema::VolumeOverview::state) > 0)
-      return {};
-    for (const StackObject& service : objects) {
-      for (const Json& mount : value_at(service.spec, kServiceMounts)) {
-        if (!mount.contains(compose::kRelativeMember) || text_at(mount, "/Source") != bind.path)
-          continue;
-        for (const Json& old : value_at(deployed_spec(service.name), kServiceMounts)) {
-          if (normalized_path(text_at(old, "/Target")) ==
-              normalized_path(text_at(mount, "/Target")))
-            ES_CHECK(check_predecessor(bind, service, old));
-        }
-      }
-    }
-    return {};
-  }
-
-  // Returns the archive in the configs of the deployed service; empty if there is none.
-  Result<std::string> deployed_data(const RelativeBind& bind) {
-    if (!bind.deployed || bind.deployed->config_ids.empty()) return std::string();
-    if (!configs_.contains(bind.deployed->config_ids[0])) {
-      std::vector<std::string> ids;
-      for (const RelativeBind& one : binds_) {
-        for (const std::string& id : find_delivery(one).value_or(Delivery()).config_ids)
-          ids.push_back("id=" + id);
-      }
-      ES_CHECK(engine_.for_each(
-          "/configs" + query({{"filters", filters_document(ids)}}), [&](const Json& one) {
-            configs_[text_at(one, "/ID")] = from_base64(text_at(one, "/Spec/Data")).value_or("");
-            return Status();
-          }));
-    }
+  // Returns the joined contents of deployed configs. An empty ID has none.
+  Result<std::string> content_of(const std::vector<std::string>& ids) {
     std::string data;
-    for (const std::string& id : bind.deployed->config_ids) data += configs_[id];
+    for (const std::string& id : ids) {
+      if (!id.empty() && !configs_.contains(id)) ES_CHECK(read_deployed_configs());
+      data += configs_[id];
+    }
     return data;
   }
 
-  Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
-    const Json& spec = bind.source.spec;
-    const bool replaces = flag_at(spec, "/Replaces");
-    ES_TRY(const std::string old_data, deployed_data(bind));
-    if (bind.deployed && flag_at(spec, "/Missing")) {
-      bind.delivery = *bind.deployed;
-      add_configs(bind, old_data, objects);
+  // The same content is merged again if the last merge has left something to the user's word.
+  bool needs_new_merge(const RelativeBind& bind, const Delivery& deployed,
+                       const std::string& old_data) const {
+    const ProjectPath& source = bind.source.content;
+    const bool has_choice = source.on_conflict != ConflictChoice::kNone;
+    const bool has_conflict =
+        std::ranges::any_of(bind.copies, [](const auto& one) { return one.conflict.has_value(); });
+    const bool has_new_word = has_choice && source.on_conflict != deployed.on_conflict;
+    return source.replaces || (has_conflict && (has_choice || !request_.origin.bundle)) ||
+           (has_new_word && !deployed.choices_id.empty()) ||
+           (source.image.empty() ? old_data != bind.data()
+                                 : !deployed.image.starts_with(source.image + "@"));
+  }
+
+  Status plan_merge(RelativeBind& bind) {
+    const ProjectPath& source = bind.source.content;
+    if (source.replaces && writers_[bind.volume_name()] > 1)
+      return precondition(bind.source.location + "several tasks write to " + bind.source.name +
+                          ", and one would go on while it is replaced; run `edgeswarm stack stop " +
+                          stack_ + "` first");
+    Delivery& delivery = bind.delivery;
+    delivery.use = source.replaces ? ArchiveUse::kReplace : ArchiveUse::kFill;
+    // The time keeps the number rising after a rollback, and after `stack rm`.
+    delivery.serial = std::max(bind.deployed.value_or(Delivery()).serial + 1,
+                               static_cast<uint64_t>(console_.now().ns / milliseconds(1).ns));
+    delivery.on_conflict = source.on_conflict;
+    const std::string old_copy =
+        bind.volume_name() + ".replaced-" + std::to_string(delivery.serial);
+    if (bind.copies.empty()) return {};
+    if (source.replaces) {
+      console_.out("  the old data becomes volume " + old_copy +
+                   "; `volume restore --from-volume` brings it back\n");
       return {};
     }
-    if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
-    bind.delivery.image = text_at(spec, "/Image");
-    ConflictChoice choice = ConflictChoice::kNone;
-    static_cast<void>(from_string(text_at(spec, "/OnConflict"), choice));
-    const bool can_ask = !request_.origin.bundle;
-    const bool merges_again =
-        (can_ask || choice != ConflictChoice::kNone) &&
-        std::ranges::any_of(bind.copies, [](const auto& one) { return one.conflict.has_value(); });
-    if (bind.is_volume && !replaces && bind.deployed && !merges_again &&
-        (bind.delivery.image.empty()
-             ? old_data == bind.data()
-             : bind.deployed->image.starts_with(bind.delivery.image + "@"))) {
-      bind.delivery.use = bind.deployed->use;
-      bind.delivery.serial = bind.deployed->serial;
-      bind.delivery.on_conflict = bind.deployed->on_conflict;
+    merges_.push_back(
+        {{bind.source, old_copy, !request_.origin.bundle, bind.deployed.has_value()}, bind.copies});
+    ES_TRY(std::optional<MergeChoices> choices, describe_merge(console_, engine_, merges_.back()));
+    if (!choices) return {};
+    choices->serial = delivery.serial;
+    delivery.choices = wire::encode(*choices);
+    return {};
+  }
+
+  Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
+    const ProjectPath& source = bind.source.content;
+    const Delivery deployed = bind.deployed.value_or(Delivery());
+    ES_TRY(const std::string old_data, content_of(deployed.config_ids));
+    const bool is_absent = bind.deployed && source.is_missing;
+    if (!is_absent && !source.error.empty()) return invalid(bind.source.location + source.error);
+    if (bind.deployed && (is_absent || !needs_new_merge(bind, deployed, old_data))) {
+      bind.delivery = deployed;
+      ES_TRY(bind.delivery.choices, content_of({deployed.choices_id}));
     } else if (bind.is_volume) {
-      if (replaces && writers_[bind.volume_name()] > 1)
-        return precondition(
-            bind.source.location + "several tasks write to " + bind.source.name +
-            ", and one would go on while it is replaced; run `edgeswarm stack stop " + stack_ +
-            "` first");
-      bind.delivery.use = replaces ? ArchiveUse::kReplace : ArchiveUse::kFill;
-      // The time keeps the number rising after a rollback, and after `stack rm`.
-      bind.delivery.serial =
-          std::max(bind.deployed.value_or(Delivery()).serial + 1,
-                   static_cast<uint64_t>(console_.now().ns / milliseconds(1).ns));
-      bind.delivery.on_conflict = choice;
-      const Status merged =
-          replaces
-              ? Status()
-              : describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
-      if (!merged.ok() && can_ask) return merged;
-      if (!merged.ok()) console_.warn("WARNING: " + one_line(merged.error().message) + "\n");
-      if (replaces && !bind.copies.empty())
-        console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
-                     std::to_string(bind.delivery.serial) +
-                     "; `volume restore --from-volume` brings it back\n");
+      ES_CHECK(plan_merge(bind));
     }
-    add_configs(bind, bind.data(), objects);
+    if (!is_absent) bind.delivery.image = source.image;
+    add_configs(bind, is_absent ? old_data : bind.data(), objects);
     return {};
   }
 
   // At its next start, a service that the deploy does not update would bring the old files back.
   Status check_orphans(const RelativeBind& bind, const std::vector<StackObject>& objects) const {
     if (!bind.deployed || bind.deployed->serial == bind.delivery.serial) return {};
-    for (const auto& [name, spec] : deployed_.items()) {
+    for (const auto& [name, service] : deployed_) {
+      const Json& spec = service.spec;
       const bool is_pruned = request_.prunes && std::ranges::count(request_.spared, name) == 0;
       if (has_mount_of(spec, bind.volume_name()) && !is_pruned &&
           std::ranges::count(objects, name, &StackObject::name) == 0 &&
@@ -359,8 +350,10 @@ class BindResolver {
     if (image.empty() || image.find('@') != image.npos) return {};
     ES_TRY(auto loaded, list_loaded_images(engine_, {image}));
     if (loaded.empty() && !endpoint.empty()) {
+      if (bind.source.content.sealed)
+        return not_found("its image " + image + " is gone; try again");
       console_.out(one_line("Sending " + bind.source.name) + "\n");
-      ES_TRY(const auto archive, open_file_image(bind.source.spec));
+      ES_TRY(const auto archive, open_file_image(bind.source.content));
       ES_TRY(const http::Response response, upload_archive(endpoint, *archive, load_request(true)));
       ES_CHECK(print_load_response(console_, response.body, true));
       ES_TRY(loaded, list_loaded_images(engine_, {image}));
@@ -372,15 +365,17 @@ class BindResolver {
 
   void add_configs(RelativeBind& bind, const std::string& data,
                    std::vector<StackObject>& objects) const {
-    const StackObject& source = bind.source;
-    for (size_t& part = bind.delivery.part_count = 0; part * kBindPartBytes < data.size(); ++part) {
-      const std::string name = bind.part_name(part);
+    const auto add = [&](const std::string& name, const std::string& content) {
       Json spec;
       spec["Name"] = name;
       spec["Labels"][kStackLabel] = stack_;
-      spec["Data"] = base64(data.substr(part * kBindPartBytes, kBindPartBytes));
-      objects.push_back({"config", name, source.location + source.name + ": ", std::move(spec)});
-    }
+      spec["Data"] = base64(content);
+      objects.push_back(
+          {"config", name, bind.source.location + bind.source.name + ": ", std::move(spec)});
+    };
+    for (size_t& part = bind.delivery.part_count = 0; part * kBindPartBytes < data.size(); ++part)
+      add(bind.part_name(part), data.substr(part * kBindPartBytes, kBindPartBytes));
+    if (!bind.delivery.choices.empty()) add(bind.choices_name(), bind.delivery.choices);
   }
 
   Json volume_mount(const std::string& name, const std::string& target, bool is_read_only) const {
@@ -420,7 +415,7 @@ class BindResolver {
       if (bind.is_file)
         volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
       else if (!bind.is_shared && (bind.delivery.part_count > 0 || !bind.delivery.image.empty()) &&
-               (bind.source.spec.contains("Image") || !text_at(bind.source.spec, "/Files").empty()))
+               (!bind.source.content.image.empty() || !bind.source.content.files.empty()))
         volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
       container(spec)["Mounts"].push_back(std::move(volume));
     }
@@ -433,14 +428,22 @@ class BindResolver {
       labels[kFileImageLabelPrefix + std::to_string(index)] =
           bind.delivery.image + " " + config_target_of(archive, 0);
     }
-    const Json& owner = value_at(bind.source.spec, "/Owner");
-    const bool is_plain = bind.is_plain();
-    for (size_t part = 0; part < bind.delivery.part_count; ++part) {
+    const PlainFileOwner root{"0", "0", 0444};
+    const auto add_config = [&](const std::string& name, const PlainFileOwner& owner,
+                                const std::string& path) {
       Json& config = container(spec)["Configs"].emplace_back();
-      config["ConfigName"] = bind.part_name(part);
-      config["File"] = is_plain ? owner : Json{{"UID", "0"}, {"GID", "0"}, {"Mode", 0444}};
-      config["File"]["Name"] = is_plain ? target : config_target_of(archive, part);
+      config["ConfigName"] = name;
+      config["File"] = {
+          {"UID", owner.uid}, {"GID", owner.gid}, {"Mode", owner.mode}, {"Name", path}};
+    };
+    for (size_t part = 0; part < bind.delivery.part_count; ++part) {
+      if (bind.is_plain())
+        add_config(bind.part_name(part), bind.source.content.owner.value_or(root), target);
+      else
+        add_config(bind.part_name(part), root, config_target_of(archive, part));
     }
+    if (!bind.delivery.choices.empty())
+      add_config(bind.choices_name(), root, config_target_of({ArchiveUse::kChoices, target}, 0));
   }
 
   // A directory below a bound one may be a volume of its own, which must appear in both places.
@@ -492,16 +495,15 @@ class BindResolver {
   }
 
   static std::string choice_text(const RelativeBind& bind) {
-    const bool is_missing = flag_at(bind.source.spec, "/Missing");
+    const bool is_missing = bind.source.content.is_missing;
     if (bind.is_kept)
       return "as a bind mount of " + bind.path + " on the node, which a deployed service keeps";
     if (!bind.is_volume)
-      return "as a read-only " + text_at(bind.source.spec, "/Use") +
+      return "as a read-only " + std::string(to_string(bind.source.content.use)) +
              " that travels with the stack" +
              (is_missing ? "; it does not exist, so it is empty" : "");
     return "as volume " + bind.volume_name() +
-           (!bind.copies.empty() && !flag_at(bind.source.spec, "/Replaces")
-                ? ", which keeps its data"
+           (!bind.copies.empty() && !bind.source.content.replaces ? ", which keeps its data"
             : bind.is_file ? ", which stays on its node once it is written to"
             : is_missing   ? ", which starts empty"
                            : ", which starts with the files of the directory");
@@ -512,9 +514,9 @@ class BindResolver {
   const std::string& stack_;
   const schema::ReleaseRequest& request_;
   std::vector<Merge>& merges_;
-  std::vector<RelativeBind> binds_;  // by path
-  Json deployed_ = Json::object();   // the specifications of the stack's services, by name
-  std::vector<schema::VolumeOverview> copies_;  // of the stack's volumes
+  std::vector<RelativeBind> binds_;                  // by path
+  std::map<std::string, DeployedService> deployed_;  // the stack's services, by name
+  std::vector<schema::VolumeOverview> copies_;       // of the stack's volumes
   Labels configs_;  // the content of its configs, by ID; read when it is needed
   // The sources that its containers have mounted, with the number of those that can write now.
   std::map<std::string, size_t> writers_;
@@ -522,10 +524,18 @@ class BindResolver {
 
 }  // namespace
 
+bool is_bind_volume_name(const std::string& stack, std::string_view name) {
+  if (name.ends_with("-file")) name.remove_suffix(5);
+  if (name.size() <= kHashDigits || !name.starts_with((stack + "_").substr(0, kMaxBindTextBytes)))
+    return false;
+  return name.find_last_not_of("0123456789abcdef") + 1 + kHashDigits == name.size();
+}
+
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
                      const std::string& stack, const schema::ReleaseRequest& request,
-                     std::vector<StackObject>& objects, std::vector<Merge>& merges) {
-  return BindResolver(console, engine, stack, request, merges).run(endpoint, objects);
+                     bool is_forced, std::vector<StackObject>& objects,
+                     std::vector<Merge>& merges) {
+  return BindResolver(console, engine, stack, request, merges).run(endpoint, is_forced, objects);
 }
 
 }  // namespace es::client

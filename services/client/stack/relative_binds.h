@@ -3,6 +3,7 @@
 // (docs/internals/design/releases.md#project-files).
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "services/client/console/console.h"
@@ -11,14 +12,17 @@
 
 namespace es::client {
 
-// Replaces the objects of kBindKind (bind_sources.h) by configs, and the mounts that refer to them.
+// Returns true if the name has the form of those that the volumes of the stack's bound paths have.
+bool is_bind_volume_name(const std::string& stack, std::string_view name);
+
+// Replaces the objects of kBindKind by configs, and the mounts that refer to them.
 // Prints what each path has become. It changes nothing in the cluster, but loads the images of large
 // paths at `endpoint`, unless that is empty. Appends to `merges`.
-// Errors: kInvalid if a path is needed and cannot travel;
-// kPrecondition if a new volume would hide data; those of describe_merge(), unless `request` is from a
-// bundle, whose sender cannot be asked; those of the daemon.
+// Errors: kInvalid if a path is needed and cannot travel; those of check_keeps_data(), unless
+// `is_forced`; those of describe_merge(); those of the daemon.
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
                      const std::string& stack, const schema::ReleaseRequest& request,
-                     std::vector<compose::StackObject>& objects, std::vector<Merge>& merges);
+                     bool is_forced, std::vector<schema::StackObject>& objects,
+                     std::vector<Merge>& merges);
 
 }  // namespace es::client

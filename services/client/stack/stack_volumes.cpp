@@ -10,6 +10,7 @@
 #include "services/client/console/terminal.h"
 #include "services/client/progress/wait.h"
 #include "services/client/stack/deployment.h"
+#include "services/client/stack/merge_preview.h"
 
 namespace es::client {
 
@@ -32,6 +33,20 @@ Status drop_forgotten(EngineClient& engine, StackVolumes& copies) {
   return {};
 }
 
+// Under Compose, such a directory is no volume, so `down -v` leaves it.
+void spare_project_data(const Console& console, EngineClient& engine, const std::string& stack,
+                        StackVolumes& copies) {
+  std::set<std::string> spared;
+  for (const schema::VolumeOverview& copy : copies) {
+    if (!spared.contains(copy.name) && has_project_data(engine, stack, copy))
+      spared.insert(copy.name);
+  }
+  for (const std::string& name : spared) console.err(kept_project_data_line(name));
+  std::erase_if(copies, [&](const schema::VolumeOverview& copy) {
+    return spared.contains(copy.original_name.value_or(copy.name));
+  });
+}
+
 // A mirror that outlives its volume becomes an old copy, so those count, too.
 Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::string>& names) {
   StackVolumes left;
@@ -40,6 +55,7 @@ Result<StackVolumes> copies_left(EngineClient& engine, const std::set<std::strin
            read_as<StackVolumes>(
                engine.get("/edgeswarm/v1/volumes/" + path_escape(name) + "/copies?prefix=1")));
     for (schema::VolumeOverview& copy : copies) {
+      if (copy.set_aside == SetAsideReason::kDisplaced) continue;
       if (copy.name == name || (copy.original_name == name && !names.contains(copy.name)))
         left.push_back(std::move(copy));
     }
@@ -103,11 +119,20 @@ Status remove_copy(EngineClient& engine, const schema::VolumeOverview& copy, boo
 
 }  // namespace
 
+std::string kept_project_data_line(const std::string& volume) {
+  return one_line("Keeping volume " + volume +
+                  ", a path of the project to which a container has written; to delete it, run "
+                  "`edgeswarm volume rm " +
+                  volume + "`") +
+         "\n";
+}
+
 Result<StackVolumes> confirm_stack_volumes(const Console& console, const std::string& endpoint,
                                            const std::string& stack, bool is_forced) {
   EngineClient engine(endpoint);
   ES_TRY(StackVolumes volumes, read_as<StackVolumes>(engine.get(stack_path(stack) + "/volumes")));
   ES_CHECK(drop_forgotten(engine, volumes));
+  spare_project_data(console, engine, stack, volumes);
   if (volumes.empty()) return volumes;
   std::ranges::sort(volumes, {}, place_of);
   console.err(one_line("This deletes these volumes of stack " + stack + ", with all their data:") +
@@ -123,8 +148,9 @@ Result<StackVolumes> confirm_stack_volumes(const Console& console, const std::st
   return volumes;
 }
 
-Status remove_stack_volumes(const Console& console, EngineClient& engine,
-                            const StackVolumes& volumes) {
+Status remove_stack_volumes(const Console& console, EngineClient& engine, const std::string& stack,
+                            StackVolumes volumes) {
+  spare_project_data(console, engine, stack, volumes);  // A program may write when it is stopped.
   ES_TRY(const Json info, engine.get("/info"));
   std::set<std::string> names;
   for (const schema::VolumeOverview& copy : volumes) names.insert(copy.name);

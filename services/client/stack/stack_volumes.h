@@ -17,8 +17,12 @@ using StackVolumes = std::vector<schema::VolumeOverview>;
 Result<StackVolumes> confirm_stack_volumes(const Console& console, const std::string& endpoint,
                                            const std::string& stack, bool is_forced);
 
-// Deletes the volumes with their mirrors. Errors: kUnavailable with the names of those that are left.
-Status remove_stack_volumes(const Console& console, EngineClient& engine,
-                            const StackVolumes& volumes);
+// Returns the line that says that a project's directory stays, and how to delete it.
+std::string kept_project_data_line(const std::string& volume);
+
+// Deletes the volumes with their mirrors. Both functions spare the paths of the project to which a
+// container has written. Errors: kUnavailable with the names of those that are left.
+Status remove_stack_volumes(const Console& console, EngineClient& engine, const std::string& stack,
+                            StackVolumes volumes);
 
 }  // namespace es::client

@@ -21,6 +21,7 @@
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/container_api/container_api.h"
 #include "services/daemon/container_api/forwarded_request.h"
+#include "services/daemon/container_api/merge_preview.h"
 #include "services/daemon/container_api/volume_sources.h"
 #include "services/shared/json/lenient.h"
 #include "services/shared/json/read.h"
@@ -458,32 +459,10 @@ void measure_directory(const CallPtr& call) {
 }
 
 Result<Json> preview_local(const std::string& directory, layers::ByteSource& body) {
-  constexpr size_t kMaxNamedFiles = 20;
   ES_TRY(const std::string text, layers::read_all(body, layers::kMaxFileListBytes));
   ES_TRY(const layers::FileList project, layers::parse_file_list(text));
-  schema::MergePreview out;
-  out.is_unwritten = !os::exists(directory + "/_data");
-  if (out.is_unwritten) return json::write(out);
-  ES_TRY(const volumes::VolumeMerge volume, volumes::VolumeMerge::open(directory));
-  volumes::MergePlan plan = volume.plan(project);
-  constexpr auto kDirectory = layers::TarEntry::Kind::kDirectory;
-  for (const std::string& path : plan.taken) {
-    out.changed_files += project.at(path).kind != kDirectory;
-    out.replaced_files += volume.base().contains(path);
-  }
-  for (const std::string& path : plan.obsolete)
-    out.obsolete_files += volume.base().at(path).kind != kDirectory;
-  out.dropped_files = std::ssize(plan.dropped);
-  out.left_out_count = std::ssize(plan.left_out);
-  out.conflict_count = out.left_out_count - std::ssize(std::ranges::stable_partition(
-                                                plan.left_out, [&](const auto& path) {
-                                                  return volumes::may_conflict(project.at(path));
-                                                }));
-  out.is_unwritten = project.empty() && !volume.is_written();
-  plan.left_out.resize(std::min(plan.left_out.size(), kMaxNamedFiles));
-  out.left_out = std::move(plan.left_out);
-  out.replaced_directory = directory + volumes::kReplacedDirectory;
-  return json::write(out);
+  ES_TRY(const schema::MergePreview preview, preview_of_merge(directory, project));
+  return json::write(preview);
 }
 
 // The body is a list of files, followed by one zero byte, so that it is never empty.

@@ -97,11 +97,7 @@ class Adoption {
       ES_CHECK(copy(name, source));
       created[name] = name;
     }
-    if (!containers_.empty())
-      console_.warn(
-          "WARNING: Docker may start the stopped containers again, on the same directories; when "
-          "the stack works, remove them with `docker compose down`\n");
-    else
+    if (containers_.empty())
       console_.err(
           "Docker has no containers of this project, so no anonymous volumes are copied.\n");
     return check_compose_stopped(project_);
@@ -243,6 +239,25 @@ Status check_compose_stopped(const compose::Project& project) {
       return precondition("Docker is still running service " + compose_label(one, "service") +
                           " of this project; run `docker compose stop` first");
   }
+  return {};
+}
+
+Status retire_containers(const Console& console, const compose::Project& project) {
+  std::vector<std::string> names;
+  for (const Json& one : containers_of(project)) {
+    const std::string policy = text_at(one, "/HostConfig/RestartPolicy/Name");
+    const std::string name = text_at(one, "/Name");
+    if (!policy.empty() && policy != "no") names.push_back(name.substr(name.rfind('/') + 1));
+  }
+  if (names.empty()) return {};
+  std::vector<std::string> command{"docker", "update", "--restart=no"};
+  command.insert(command.end(), names.begin(), names.end());
+  if (!os::output_of_program(command))
+    return precondition("Docker would start its containers again on the same directories; run `" +
+                        joined_with(command, " ") + "`");
+  console.out(one_line("Turned off the restart policy of Docker's " + joined_with(names, ", ") +
+                       "; on the way back, `docker compose up -d --force-recreate` restores it") +
+              "\n");
   return {};
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// Takes a stopped project over from the Docker on this board, and changes nothing of Docker's.
+// Takes a stopped project over from the Docker on this board. Of Docker's, it changes only
+// the restart policy of the project's containers.
 
 #include "services/client/compose/stack.h"
 #include "services/client/console/console.h"
@@ -16,5 +17,9 @@ Status check_compose_stopped(const compose::Project& project);
 Status adopt_project(const Console& console, const std::string& endpoint,
                      const compose::Project& project, schema::ReleaseRequest& request,
                      StackObjects& created);
+
+// Turns off the restart policy of Docker's containers of the project, which would otherwise write to the
+// stack's directories after the next boot. Errors: kPrecondition.
+Status retire_containers(const Console& console, const compose::Project& project);
 
 }  // namespace es::client

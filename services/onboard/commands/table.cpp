@@ -20,6 +20,7 @@ constinit const Onboard kOnboard{
     .provision_changes = site::provision_changes,
     .check_compose_stopped = check_compose_stopped,
     .adopt_project = adopt_project,
+    .retire_containers = retire_containers,
     .copy_data_directory = backup::copy_data_directory,
 };
 

@@ -175,8 +175,9 @@ Result<bool> BundleDownload::receive_rest(const bundle::Part& part, uint64_t beg
   const uint64_t stored_bytes = static_cast<uint64_t>(info.st_blocks) * 512;
   if (stored_bytes < part.size_bytes) {
     const uint64_t rest_bytes = part.size_bytes - stored_bytes;
-    const bool is_large =
-        part.kind == bundle::PartKind::kImages || part.kind == bundle::PartKind::kSystem;
+    const bool is_large = part.kind == bundle::PartKind::kImages ||
+                          part.kind == bundle::PartKind::kFiles ||
+                          part.kind == bundle::PartKind::kSystem;
     ES_CHECK(is_large ? upgrade::check_space_for_bundle(directory(), rest_bytes)
                       : check_space_in_reserve(directory(), rest_bytes));
   }

@@ -11,6 +11,7 @@
 #include "services/client/bundles/cluster_upgrade.h"
 #include "services/client/bundles/image_parts.h"
 #include "services/client/bundles/least_version.h"
+#include "services/client/bundles/sealed_files.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archives.h"
@@ -91,15 +92,12 @@ Status Installer::run_stage(const updater::Install& step, updater::Outcome& out)
       ES_TRY(out.has_stacks, read_stacks());
       return {};
     }
-    case kFetchImages: {
-      ES_TRY(const Parts images, images_to_load(true));
-      ES_CHECK(bundles::check_base_layers(engine_, *file_, images));
-      return bundles::fetch_images(engine_, *file_, images);
-    }
+    case kFetchImages:
+      return fetch_images();
     case kLoadImages:
       return load_images();
     case kDeploy:
-      ES_CHECK(submit_release(console_, engine_, context_.options.endpoint, *release_));
+      ES_CHECK(submit_release(console_, engine_, context_.options.endpoint, *release_, is_forced_));
       return {};
     case kAwaitStacks:
       return await_stacks();
@@ -215,6 +213,7 @@ Result<bool> Installer::read_stacks() {
       one.location = one.kind + " " + one.name + ": ";
     for (const auto& [image, login] : value_at(list, "/0/Logins").items())
       request.logins[image] = text_of(login);
+    is_forced_ = is_forced_ || flag_at(list, "/0/Forced");
     if (!list.empty())
       request.origin = {id_.digest, text_at(list[0], "/User"), text_at(list[0], "/Commit"), origin};
   }
@@ -223,13 +222,21 @@ Result<bool> Installer::read_stacks() {
   return true;
 }
 
+Status Installer::fetch_images() {
+  ES_TRY(const Parts images, images_to_load(true));
+  ES_CHECK(bundles::check_base_layers(engine_, *file_, images));
+  if (release_) ES_CHECK(bundles::fetch_sealed_files(engine_, *file_, *release_));
+  return bundles::fetch_images(engine_, *file_, images);
+}
+
 Status Installer::load_images() {
   if (release_) {
     // A bundle that the cluster would refuse loads no image, and creates no network or config.
     const Console silent{[](std::string_view) {}, [](std::string_view) {}, console_.now};
     schema::ReleaseRequest dry_run = *release_;
     dry_run.is_dry_run = true;
-    ES_CHECK(submit_release(silent, engine_, "", std::move(dry_run)));
+    ES_CHECK(submit_release(silent, engine_, "", std::move(dry_run), is_forced_));
+    ES_CHECK(bundles::load_sealed_files(console_, engine_, *file_, *release_));
   }
   ES_TRY(const Parts images, images_to_load(false));
   ImageDigests loaded;

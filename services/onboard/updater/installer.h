@@ -37,6 +37,7 @@ class Installer {
   Result<Parts> images_to_load(bool prints) const;
   Status set_alerts(bool keeps_existing);
   Result<bool> read_stacks();
+  Status fetch_images();
   Status load_images();
   Status await_stacks();
   Status record_on_node();
@@ -51,6 +52,7 @@ class Installer {
   std::optional<bundle::BundleFile> file_;
   os::FileHandle node_lock_;
   std::optional<schema::ReleaseRequest> release_;  // from Stage::kReadStacks on
+  bool is_forced_ = false;                         // The bundle was made with --force.
 };
 
 }  // namespace es::client::channel

@@ -99,7 +99,7 @@ Result<updater::Bundle> Updater::verified_bundle(const BundleSource& source) con
                          .removes_nodes = !manifest.removed_nodes.empty(),
                          .has_program = manifest.has(kProgram),
                          .has_system = manifest.has(kSystem),
-                         .has_images = manifest.has(kImages),
+                         .has_images = manifest.has(kImages) || manifest.has(kFiles),
                          .has_stacks = manifest.has(kStack),
                          .has_alerts = manifest.has(kAlerts),
                          .has_backup_schedule = manifest.has(kBackup),

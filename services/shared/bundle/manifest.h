@@ -24,12 +24,21 @@ namespace es::bundle {
 constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
-enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem, kAlerts, kBackup };
+enum class PartKind : uint8_t {
+  kImages,
+  kStack,
+  kProgram,
+  kCrun,
+  kSystem,
+  kAlerts,
+  kBackup,
+  kFiles
+};
 constexpr auto enum_names(PartKind) {
   return std::array{EnumName{PartKind::kImages, "images"},   EnumName{PartKind::kStack, "stack"},
                     EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"},
                     EnumName{PartKind::kSystem, "system"},   EnumName{PartKind::kAlerts, "alerts"},
-                    EnumName{PartKind::kBackup, "backup"}};
+                    EnumName{PartKind::kBackup, "backup"},   EnumName{PartKind::kFiles, "files"}};
 }
 
 struct Part {

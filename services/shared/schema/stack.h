@@ -147,26 +147,29 @@ struct Release {
 // directory. The counts include links, but no directories.
 struct MergePreview {
   int64_t changed_files = 0;  // that would be added or replaced
-  int64_t replaced_files = 0;
-  // Files that stay, although only an earlier deploy had them and no container has changed them.
+  // Data files that stay, although only an earlier deploy had them and no container has changed them.
   int64_t obsolete_files = 0;
-  int64_t dropped_files = 0;          // of that kind that would be set aside
-  int64_t left_out_count = 0;         // files of the project that the merge did not write
-  int64_t conflict_count = 0;         // those of them for which the user can choose a version
-  std::vector<std::string> left_out;  // the paths of the first 20, conflicts first
-  bool is_unwritten = false;  // for an empty list: the volume has only what deploys have brought
-  std::string replaced_directory;  // where the node keeps the files that it has replaced
+  int64_t dropped_files = 0;   // other files of that kind, which go unless the deploy keeps them
+  int64_t left_out_count = 0;  // files of the project that the merge did not write
+  int64_t conflict_count = 0;  // those of them that are no data, and need a choice of the user
+  std::vector<std::string> left_out;  // their paths, conflicts first
+  // For an empty list, or with dropped files: the volume has only what deploys have brought.
+  bool is_unwritten = false;
+  // The paths of the dropped and of the obsolete files. Each list of paths ends after 512 KiB.
+  std::vector<std::string> dropped;
+  std::vector<std::string> obsolete;
+  bool is_plain = false;  // no deploy has merged into the volume
 
-  static constexpr auto kFields =
-      field_list(field(1, "ChangedFiles", &MergePreview::changed_files),
-                 field(3, "ReplacedFiles", &MergePreview::replaced_files),
-                 field(4, "ObsoleteFiles", &MergePreview::obsolete_files),
-                 field(5, "LeftOutCount", &MergePreview::left_out_count),
-                 field(6, "LeftOut", &MergePreview::left_out),
-                 field(8, "ReplacedDirectory", &MergePreview::replaced_directory),
-                 field(9, "DroppedFiles", &MergePreview::dropped_files),
-                 field(10, "Conflicts", &MergePreview::conflict_count),
-                 field(11, "Unwritten", &MergePreview::is_unwritten));
+  static constexpr auto kFields = field_list(
+      field(1, "ChangedFiles", &MergePreview::changed_files),
+      field(4, "ObsoleteFiles", &MergePreview::obsolete_files),
+      field(5, "LeftOutCount", &MergePreview::left_out_count),
+      field(6, "LeftOut", &MergePreview::left_out),
+      field(9, "DroppedFiles", &MergePreview::dropped_files),
+      field(10, "Conflicts", &MergePreview::conflict_count),
+      field(11, "Unwritten", &MergePreview::is_unwritten),
+      field(12, "Dropped", &MergePreview::dropped), field(13, "Obsolete", &MergePreview::obsolete),
+      field(14, "Plain", &MergePreview::is_plain));
 };
 
 // GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for

@@ -7,7 +7,8 @@ import pytest
 
 PASSWORD = "tulip-7-anvil"
 FILES = {".env": f"PASSWORD={PASSWORD}\nTAG=1\nPORT=8080\nDIRECTORY=/srv\nEMPTY=\n", "db.env": f"OTHER={PASSWORD}\n",
-         "labels": "a=${PASSWORD}\n", "conf/.env": f"INNER={PASSWORD}\n", "copies/settings": f"OTHER={PASSWORD}\n", "plain/file": "text"}
+         "labels": "a=${PASSWORD}\n", "conf/.env": f"INNER={PASSWORD}\n", "plain/file": "text",
+         "tls/key.pem": "-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n" % ("A" * 64)}
 PRIVATE = {
     "environment": {"environment": {"A": "${PASSWORD}"}},
     "list": {"environment": ["A=x${PASSWORD:-none}"]},
@@ -25,11 +26,15 @@ PRIVATE = {
     "config with content": {"/configs": {"c": {"content": "a=${PASSWORD}"}}},
     "config of the file": {"/configs": {"c": {"file": ".env"}}},
     "volume option": {"volumes": ["v:/v"], "/volumes": {"v": {"driver_opts": {"type": "nfs", "device": ":/a", "o": "addr=${PASSWORD}"}}}},
+    "literal password": {"environment": {"DB_PASSWORD": PASSWORD}},
+    "bound private key": {"volumes": ["./tls:/tls:ro"]},
+    "config with a private key": {"/configs": {"c": {"file": "tls/key.pem"}}},
     "job": {"/jobs": {"j": {"image": "busybox", "triggers": {"manual": True}, "command": "echo ${PASSWORD}"}}},
 }
 PUBLIC = {
     "image, port and path": {"image": "busybox:${TAG}", "ports": ["${PORT}:80"], "volumes": ["${DIRECTORY}/data:/data"]},
     "defaults": {"environment": {"A": "${MISSING:-none}", "B": "${EMPTY}", "C": "${PASSWORD:+set}", "D": "$$PASSWORD", "MISSING": None}},
+    "no passwords": {"environment": {"DB_PASSWORD_FILE": "name", "TOKEN": "/run/token", "USE_SECRET": "true", "PASSWORD": ""}},
     "other files": {"volumes": ["./plain:/plain:ro"]},
     "service that is off": {"profiles": ["debug"], "environment": ["PASSWORD"]},
 }
@@ -67,13 +72,3 @@ def test_needs_no_flag(lab, create, name):
     assert made.returncode == 0, made.stderr
     with open(f"{lab.directory}/shop.bundle", "rb") as bundle:
         assert PASSWORD.encode() not in bundle.read()
-
-
-def test_sealed_bundle_with_a_large_directory(lab, create):
-    """Such a directory travels as an image, which is not sealed."""
-    board = lab.form(("m1",), (), with_image=False)
-    site = ("--site", lab.write("shop.pub", board.es("site", "key", "--name", "shop")))
-    keys = {"env_file": "db.env", "volumes": ["./copies:/copies:ro"]}
-    assert create(keys, *site).returncode == 0
-    lab.write("shop/copies/large", os.urandom(2 << 20))
-    assert "./copies/settings is secret" in " ".join(create(keys, *site).stderr.split())

@@ -1,5 +1,6 @@
 """A bundle for one site, with secrets, a login and alerts that are sealed to the site's key."""
 import base64
+import hashlib
 import itertools
 import json
 import os
@@ -96,17 +97,6 @@ def test_nothing_secret_is_packed_without_a_key(lab):
     assert lab.file.read_bytes() == b""
 
 
-def test_a_directory_that_cannot_be_sealed_has_no_secret(lab):
-    lab.write("large/data", bytes(2 << 20))
-    stack = lab.write("large.yaml", STACK.replace("environment: [TOKEN]", "volumes: [./large:/app:ro]"))
-    variables = pathlib.Path(lab.directory, "shop-7.env")
-    for content, is_refused in (("hush-2", True), (variables.read_text(), True), ("public", False)):
-        lab.write("password", "hush-2")
-        lab.write("large/copy", content)
-        made = laptop(lab, "create", "-k", lab.key, "--site", lab.site, "--env-file", variables, "-s", f"a={stack}", lab.file)
-        assert (made.returncode != 0) == ("./large/copy is secret" in made.stderr) == is_refused, made.stderr
-
-
 def test_secret_login_and_alert_arrive(lab):
     manager = lab["m1"]
     manager.es("alert", "add", "by-hand", "--url", URL)
@@ -127,6 +117,27 @@ def test_only_a_changed_secret_is_a_release(lab):
     assert in_task(manager, "cat", "/run/secrets/password") == "hush-1"
     apply(manager, create(lab, *lab.stack))
     assert in_task(manager, "cat", "/run/secrets/password") == "hush-2"
+
+
+def test_a_large_directory_is_sealed(lab):
+    """The second bundle has a damaged copy of the directory, which the site must not fetch, because it is unchanged."""
+    manager = lab["m1"]
+    noise = os.urandom(2 << 20)
+    lab.write("large/plan.png", noise)
+    lab.write("large/secrets.yaml", "hush-large")
+    stack = (*lab.stack[:-1], "shop=" + lab.write("large.yaml", STACK.replace("environment: [TOKEN]", "volumes: [./large:/app:ro]")))
+    create(lab, *stack)
+    content = lab.file.read_bytes()
+    parts = json.loads(content.split(b"\n")[1])["Parts"]
+    assert [part.get("Kind") for part in parts] == ["files", "stack"]
+    assert not [text for text in (b"hush", b"secrets.yaml", b"large", noise[:32], noise[-32:]) if text in content]
+    apply(manager)
+    assert in_task(manager, "sh", "-c", "cat /app/secrets.yaml; md5sum </app/plan.png") == f"hush-large{hashlib.md5(noise).hexdigest()}  -"
+    create(lab, *stack, password="hush-3")
+    content = lab.file.read_bytes()
+    lab.file.write_bytes(content[:1 << 20] + bytes(64) + content[(1 << 20) + 64:])
+    apply(manager)
+    assert in_task(manager, "cat", "/run/secrets/password", "/app/secrets.yaml") == "hush-3hush-large"
 
 
 def test_the_schedule_of_backups_arrives(lab):

@@ -20,6 +20,7 @@ services:
     image: postgres:15-alpine
     environment: {POSTGRES_PASSWORD_FILE: /password}
     stop_signal: SIGINT
+    restart: always
     volumes: [db:/var/lib/postgresql/data, ./password:/password:ro]
   papers: {image: busybox, command: sleep 1d, stop_grace_period: 0s, volumes: [./consume:/consume, /cache]}
 volumes: {db: {}}
@@ -57,6 +58,10 @@ def sql(sh, runner, statement):
     return sh(f"{runner} env PGPASSWORD=hush psql -h 127.0.0.1 -U postgres -Atqc '{statement}'")
 
 
+def restart_policy(sh):
+    return sh("docker inspect -f {{.HostConfig.RestartPolicy.Name}} shop-db-1")
+
+
 def commands_below(heading):
     section = pathlib.Path(ROOT, "docs/guide/start/migrate.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
     return "\n".join(line for line in section.splitlines() if line.startswith("    "))
@@ -77,6 +82,7 @@ def test_refusals(lab, sh):
     assert "no room" in sh(f"mkdir -p {small}; export -f edgeswarm; unshare -m bash -c "
                            f"'mount -t tmpfs -o size=8m none {small}; edgeswarm stack deploy --adopt'", 1)
     assert "Would copy" in sh("edgeswarm stack deploy --adopt --dry-run")
+    assert restart_policy(sh) == "always"
     assert sh("edgeswarm volume ls -q; edgeswarm image ls -q; edgeswarm service ls -q") == ""
 
 
@@ -85,7 +91,7 @@ def test_way_in(lab, sh):
     before = sh(state)
     sh(commands_below("The way in"))
     assert sql(sh, "edgeswarm exec shop_db", "insert into t values (0); select count(*) from t") == "501"
-    assert sh(state) == before
+    assert sh(state) == before and restart_policy(sh) == "no"
     assert sh("edgeswarm stack deploy shop").count("is unchanged") == 2
     found = sh("touch consume/letter; edgeswarm exec shop_papers find /cache /consume -type f")
     assert found.split() == ["/cache/index", "/consume/letter"]
@@ -95,3 +101,4 @@ def test_way_in(lab, sh):
 def test_way_back(sh):
     sh(commands_below("The way back"))
     assert sql(sh, "docker compose exec -T db", "select count(*) from t") == "501"
+    assert restart_policy(sh) == "always"

@@ -61,7 +61,7 @@ def test_database(lab, board, kind):
     shutil.copy("/bin/true", f"{laptop}/program")
     before = contents(volume)
     result = board.call(*deploy, timeout=120)
-    assert result.returncode == 0 and "is not deployed" in result.stderr, result
+    assert result.returncode == 0 and "neither arrive nor go" in " ".join(result.stderr.split()), result
     assert contents(volume) == {**before, **{name: contents(laptop)[name] for name in ("settings", "program")}}
     board.es("stack", "rollback", kind, timeout=120)
     assert contents(volume) == before
@@ -69,9 +69,9 @@ def test_database(lab, board, kind):
 
 def test_written_while_it_stops(lab, board):
     """Redis without a log writes only when it ends, which is after the deploy has first looked."""
-    app = {"image": "busybox", "command": "sh -c 'trap \"echo own >/data/dump; exit\" TERM; sleep 1d & wait'", "volumes": ["./d:/data"]}
+    app = {"image": "busybox", "command": "sh -c 'trap \"cp /dev/null /data/dump; exit\" TERM; sleep 1d & wait'", "volumes": ["./d:/data"]}
     deploy = ("stack", "deploy", "-c", lab.write("late/compose.yaml", json.dumps({"services": {"app": app}})), "late")
     board.es(*deploy)
     lab.write("late/d/journal", "\0")
-    assert "./d/journal is not deployed" in board.call(*deploy).stderr
+    assert "neither arrive nor go: ./d/journal" in " ".join(board.call(*deploy).stderr.split())
     assert board.es("exec", "late_app", "ls", "/data") == "dump"

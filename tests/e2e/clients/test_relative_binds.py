@@ -79,14 +79,14 @@ def test_both_sides_change(lab):
         lab.write(f"both/{name}", "2\n")
     os.unlink(f"{lab.directory}/both/gone")
     said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *", "--on-conflict", "board")
-    assert seen == ["edited:2", "kept:own", "new:own"] and "removes 1 file that ./both no longer has" in said
+    assert seen == ["edited:2", "gone:1", "kept:own", "new:own"] and "keeps what ./both no longer has: ./both/gone" in said
     assert "keeps the container's version of ./both/kept" in said
     assert deploy_and_run(lab, "c", ["./both:/d:ro"], "cd /d; grep . *")[1] == seen
     (volume,) = glob.glob(f"{lab['m1'].data_dir}/volumes/c_both-*")
-    assert sorted(os.listdir(f"{volume}/replaced")) == ["edited", "gone"]
+    assert not os.path.exists(f"{volume}/replaced")
     assert deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *; echo 3 >later", "--replace-files")[1] == ["edited:2", "kept:2"]
     (aside,) = glob.glob(f"{volume}.replaced-*/_data")
-    assert sorted(os.listdir(aside)) == ["edited", "kept", "new"]
+    assert sorted(os.listdir(aside)) == ["edited", "gone", "kept", "new"]
     lab.write("both/added", "4")
     assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["added", "edited", "kept", "later"]
     lab["m1"].es("stack", "rollback", "c")  # to the release that has replaced the files, which it must not do again
@@ -97,12 +97,24 @@ def test_both_sides_change(lab):
     assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["edited", "kept", "later"]
 
 
+def test_removal_without_git_needs_a_word(lab):
+    for name in ("page", "first", "second"):
+        lab.write(f"word/{name}", "1")
+    deploy_and_run(lab, "w", ["./word:/d"], "true")
+    os.unlink(f"{lab.directory}/word/first")
+    assert deploy_and_run(lab, "w", ["./word:/d"], "touch /d/own.txt; ls /d")[1] == ["own.txt", "page", "second"]
+    os.unlink(f"{lab.directory}/word/second")
+    lab["m1"].expect_refusal("./word no longer has ./word/second", *deploy_args(lab, "w", "./word:/d"))
+    said, seen = deploy_and_run(lab, "w", ["./word:/d"], "ls /d", "--on-conflict", "project")
+    assert seen == ["own.txt", "page"] and "removes 1 file that ./word no longer has" in said
+
+
 def test_old_copy_of_a_database(lab):
-    deploy_and_run(lab, "d", ["./db:/db"], "echo row >/db/table")
+    deploy_and_run(lab, "d", ["./db:/db"], r"printf 'row\0' >/db/table")
     for number in range(101):
         lab.write(f"db/{number}", "old\0")
     said, seen = deploy_and_run(lab, "d", ["./db:/db"], "ls /db")
-    assert seen == ["table"] and "./db/0 is not deployed" in said and "81 files more" in said
+    assert seen == ["table"] and "neither arrive nor go: ./db/0," in " ".join(said.split()) and "81 files more" in " ".join(said.split())
     lab["m1"].es("exec", "d_app", "rm", "/db/table")
     lab.write("db/more", "text")
     assert deploy_and_run(lab, "d", ["./db:/db"], "ls /db | wc -l")[1] == ["102"]

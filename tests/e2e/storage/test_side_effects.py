@@ -125,7 +125,7 @@ def test_status_reports_a_conflict_that_nobody_could_be_asked_about(lab):
     wait_for("a board that is down", lambda: ("node-down", "w1") in problems(board), 60, 0.5)
     board.es(*project.deploy_words("--detach=true"))
     lab["w1"].start_daemon()
-    volume, = project.volumes()
+    volume, = (name for name in project.volumes() if ".replaced-" not in name)
     follow_advice(board, "file-conflict", volume, cwd=project.directory)
     wait_for("the project's version", lambda: project.shell("cat /data/settings") == "four", 60, 0.5)
 

@@ -84,6 +84,7 @@ TEST_CASE("which old copies give way") {
   const SetAside db{kFormerOwner, "db"}, wal{kFormerOwner, "wal"};
   const SetAside damaged{kFormerOwner, "db", VolumeDamage()};
   const SetAside abandoned{kAbandoned, "db"}, replaced{kReplaced, "db"};
+  const SetAside displaced{kDisplaced, "db"};
   const struct {
     const char* name;
     std::vector<OldCopyRow> copies;
@@ -97,6 +98,11 @@ TEST_CASE("which old copies give way") {
       {"damage", {{"a", 1, db}, {"b", 2, damaged}, {"c", 3, db}}, "a", ""},
       {"a copy that no promotion has made", {{"a", 1, db}, {"b", 0, db}}, "", ""},
       {"other reasons", {{"a", 0, abandoned}, {"b", 0, replaced}, {"c", 1, db}}, "", "b"},
+      {"displaced files", {{"a", 0, abandoned}, {"b", 0, displaced}, {"c", 1, db}}, "", ""},
+      {"between displaced files",
+       {{"a", 0, displaced}, {"b", 0, replaced}, {"c", 0, displaced}},
+       "",
+       ""},
       {"a group", {{"a", 1, db}, {"b", 1, wal}, {"c", 2, db}, {"d", 2, wal}}, "a b", ""},
       {"half a newer group", {{"a", 1, db}, {"b", 1, wal}, {"c", 2, db}}, "", ""},
   };

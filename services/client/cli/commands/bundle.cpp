@@ -233,10 +233,11 @@ Status check_bundle_may_replace(const std::string& path) {
 
 void declare_stack_contents(Syntax& syntax, bundles::StackOptions& stacks) {
   syntax.flag(stacks.has_public_values, bundles::kPublicValuesFlag + 2,
-              "The values of .env, of env_file and of the environment are no secrets");
+              "No variable and no key in the stacks is a secret");
   declare_bind_options(syntax, stacks.binds);
-  syntax.flag(stacks.binds.is_forced, "force",
-              "Let a mount get another directory in the place of one with data");
+  syntax.flag(
+      stacks.binds.is_forced, "force",
+      "Let a service start without its data, and remove the files that a directory has lost");
 }
 
 }  // namespace

@@ -147,7 +147,8 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   if (options.adopts && call.onboard == nullptr) return needs_board("--adopt");
   if (options.adopts)
     ES_CHECK(call.onboard->adopt_project(call.console, call.endpoint, project, request, adopted));
-  return submit_release(call.console, engine, call.endpoint, std::move(request));
+  return submit_release(call.console, engine, call.endpoint, std::move(request),
+                        options.binds.is_forced);
 }
 
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
@@ -238,13 +239,18 @@ Result<int> stack_deploy(Call& call) {
   if (!submitted.ok() && submitted.error().code != Errc::kUnavailable)
     static_cast<void>(remove_objects(call.console, engine, "volume", adopted));
   if (!submitted.ok()) return submitted.error();
+  // A deploy that is refused leaves Docker's containers as they were.
+  const Status retired = options.adopts && !request.is_dry_run
+                             ? call.onboard->retire_containers(call.console, project)
+                             : Status();
+  if (!retired.ok()) return prefixed("the release goes on, but ", retired.error());
   wait.stack = project.name;
   if (detaches || request.is_dry_run) return kExitSuccess;
   wait.request_id = submitted->request_id;
   ES_CHECK(watch_release(call.console, engine, wait));
   // A container may have changed a file until it has stopped.
   for (Merge& merge : submitted->merges) {
-    if (const Status merged = describe_merge(call.console, engine, merge); !merged.ok())
+    if (const auto merged = describe_merge(call.console, engine, merge); !merged.ok())
       return prefixed("the stack runs, but ", merged.error());
   }
   return kExitSuccess;
@@ -322,7 +328,7 @@ Result<int> stack_rm(Call& call) {
     engine = EngineClient(
         call.endpoint);  // The daemon closes a connection that is idle while the user reads.
     ES_CHECK(remove_stack(call.console, engine, name, true));
-    return remove_stack_volumes(call.console, engine, volumes);
+    return remove_stack_volumes(call.console, engine, name, volumes);
   });
 }
 

@@ -25,6 +25,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/progress/wait.h"
 #include "services/client/spec/values.h"
+#include "services/client/stack/stack_volumes.h"
 #include "services/shared/json/json.h"
 #include "services/shared/schema/volume_copy.h"
 #include "services/shared/status/readings.h"
@@ -415,6 +416,8 @@ Result<int> volume_prune(Call& call) {
   ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
   for (const Json& name : value_at(response, "/VolumesDeleted"))
     call.console.out(text_of(name) + "\n");
+  for (const Json& name : value_at(response, "/VolumesKept"))
+    call.console.err(kept_project_data_line(text_of(name)));
   return kExitSuccess;
 }
 

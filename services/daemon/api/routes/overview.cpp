@@ -253,7 +253,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
     if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
          !copy->sound_copies.empty() || !copy->traits.conflict.empty() ||
-         (copy->is_old_copy() &&
+         (copy->is_old_copy() && !copy->is_old_copy(SetAsideReason::kDisplaced) &&
           (!copy->is_old_copy(SetAsideReason::kReplaced) || copy->set_aside->verdict)) ||
          ((with_tasks || copy->is_absent()) && copy->state == CopyState::kBound)))
       out.volumes.push_back(with_group(volume_overview(tables, *copy), mounts, copy));

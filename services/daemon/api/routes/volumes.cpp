@@ -283,6 +283,25 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
   });
 }
 
+// Under Compose, a project's directory is no volume, so no prune takes the data that is in it.
+void prune_all_but(const CallPtr& call, std::vector<std::string> names,
+                   const std::vector<std::string>& kept) {
+  // A task may have come while the node has read the volumes.
+  const VolumeUsers users(*call);
+  std::erase_if(names, [&](const std::string& name) {
+    return std::ranges::contains(kept, name) || users.is_used({name, {}, {}});
+  });
+  for (const std::string& name : names)
+    call->log.info("deleting volume", {{"volume", name}, {"reason", "pruned by a client"}});
+  call->storage.volumes()->remove(
+      names, Call::then<uint64_t>(call, [call, names, kept](uint64_t freed) {
+        for (const std::string& name : names) publish_volume_event(*call, "destroy", name);
+        Json response{{"VolumesDeleted", names}, {"SpaceReclaimed", freed}};
+        if (!kept.empty()) response["VolumesKept"] = kept;
+        call->reply(response);
+      }));
+}
+
 void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"all", "label", "label!"}));
@@ -301,13 +320,9 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
         names.push_back(volume.name);
     }
-    for (const std::string& name : names)
-      call->log.info("deleting volume", {{"volume", name}, {"reason", "pruned by a client"}});
-    call->storage.volumes()->remove(
-        names, Call::then<uint64_t>(call, [call, names](uint64_t freed) {
-          for (const std::string& name : names) publish_volume_event(*call, "destroy", name);
-          call->reply({{"VolumesDeleted", names}, {"SpaceReclaimed", freed}});
-        }));
+    call->storage.volumes()->find_project_data(
+        names, Call::then<std::vector<std::string>>(
+                   call, [call, names](const auto& kept) { prune_all_but(call, names, kept); }));
   }));
 }
 

@@ -1,0 +1,1 @@
+es_unit_test(stack LIBS es_stack es_bundles es_container_api es_linux_volumes)
