@@ -40,6 +40,7 @@ Task with_service_labels(const state::Tables& tables, Task task) {
   };
   task.is_followed = is_followed(tables.service(task.service_id));
   task.is_only_replica = is_only_replica(tables.service(task.service_id));
+  task.is_unfenced = false;
   const ContainerSpec& container = task.spec->container;
   if (!reads_service_labels(container) && std::ranges::none_of(files_of(container), reads))
     return task;

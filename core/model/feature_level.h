@@ -23,6 +23,8 @@ namespace es {
 constexpr uint32_t kFeatureLevel = 14;
 // From this level on, backups have the host directories of global services, and a run records what it has checked.
 constexpr uint32_t kGlobalDirectoryLevel = 14;
+// From this level on, the tables say which writers to shared storage have no fence.
+constexpr uint32_t kUnfencedWriterLevel = 14;
 // From this level on, the tables have the lineage of each copy of a volume.
 constexpr uint32_t kLineageLevel = 13;
 // From this level on, the tables say which anonymous volumes are data, and what backups leave out.

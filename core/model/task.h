@@ -247,12 +247,14 @@ struct Task {
   // A restore has found the task with another specification than the backup has. Its board runs and
   // restarts it from its own record. The `spec` in the tables is the service's, and no board gets it.
   bool is_held = false;
-  // In assignments: its service has one replica, so no other task may write to its shared storage. In
-  // the tables: its node has reported that it would not end this writer by itself, so none may start.
+  // Only in assignments: its service has one replica, so no other task may write to its shared storage.
   bool is_only_replica = false;
   bool is_unpacked = false;  // Its service had kUnpackedLabel when the task was created.
   // The task runs its slot's earlier version, because no node takes one with this `spec_version`.
   std::optional<Version> stands_in_for = {};
+  // Only in the tables: it writes to shared storage, and its node has reported that it would not end the
+  // task by itself. So no successor may start while that node is down.
+  bool is_unfenced = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -277,7 +279,8 @@ struct Task {
       field(31, "Held", &Task::is_held, since(13)),
       field(32, "OnlyReplica", &Task::is_only_replica, since(13)),
       field(33, "Unpacked", &Task::is_unpacked, since(13)),
-      field(35, "StandsInFor", &Task::stands_in_for, since(13)));
+      field(35, "StandsInFor", &Task::stands_in_for, since(13)),
+      field(36, "Unfenced", &Task::is_unfenced, since(14)));
   bool operator==(const Task&) const = default;
 };
 

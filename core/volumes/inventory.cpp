@@ -197,12 +197,12 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
 }
 
 void record_unfenced_writers(state::Draft& draft, NodeId node, const std::vector<TaskId>& writers) {
-  if (!draft.cluster() || draft.cluster()->feature_level < kAllDataLevel) return;
+  if (!draft.cluster() || draft.cluster()->feature_level < kUnfencedWriterLevel) return;
   for (const Ref<Task>& known : draft.tasks_of_node(node)) {
     const bool is_unfenced = std::ranges::contains(writers, known->id);
-    if (known->is_only_replica == is_unfenced || !state::holds_reservation(*known)) continue;
+    if (known->is_unfenced == is_unfenced || !state::holds_reservation(*known)) continue;
     Task task = *known;
-    task.is_only_replica = is_unfenced;
+    task.is_unfenced = is_unfenced;
     draft.put(std::move(task));
   }
 }
