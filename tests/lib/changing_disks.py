@@ -69,7 +69,8 @@ class BoardWithDisk(Board):
                 self._device = attach(self._image)
         wait_for("a mount of the disk", lambda: self._succeeds("mount", "-o", "noatime", self._device.name, self._mount_point), 20, 0.2)
         if self.file_system == "fuse":
-            self.machine.start(*BINDFS, "-f", self._mount_point, self.volumes_dir, output=subprocess.DEVNULL)
+            # With a cache, the task itself would see two names of one file differ for a second.
+            self.machine.start(*BINDFS, "-f", "-o", "attr_timeout=0", self._mount_point, self.volumes_dir, output=subprocess.DEVNULL)
             wait_for("bindfs", lambda: self._succeeds("mountpoint", "-q", self.volumes_dir))
 
     def _succeeds(self, *command):

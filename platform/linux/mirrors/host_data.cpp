@@ -54,14 +54,6 @@ bool has_files(const std::string& directory) {
   });
 }
 
-// A name that `to` has already stays as it is. FUSE, as for NTFS and exFAT, may refuse the flag.
-bool move_unless_taken(int from, int to, const char* name) {
-  if (renameat2(from, name, to, name, RENAME_NOREPLACE) == 0 || errno == EEXIST) return true;
-  if (errno != EINVAL && errno != ENOSYS) return false;
-  if (struct stat info{}; fstatat(to, name, &info, AT_SYMLINK_NOFOLLOW) == 0) return true;
-  return errno == ENOENT && renameat(from, name, to, name) == 0;
-}
-
 // All names are read first, because some file systems skip names while a directory changes, and the
 // removal would then take those files.
 Status move_into_place(const std::string& complete, const std::string& directory,
@@ -72,7 +64,7 @@ Status move_into_place(const std::string& complete, const std::string& directory
   ES_TRY(const std::vector<std::string> names, os::list_names(complete));
   for (const std::string& name : names) {
     if ((only_name.empty() || only_name == name) &&
-        !move_unless_taken(from.get(), to.get(), name.c_str()))
+        !volumes::move_unless_taken(from.get(), to.get(), name.c_str()))
       return os::os_error("cannot move the files into " + directory);
   }
   if (syncfs(to.get()) != 0) return os::os_error("cannot write " + directory);

@@ -279,6 +279,7 @@ class PassReceiver {
 
   Status sync() {
     const os::FileHandle journal = std::exchange(journal_, {});
+    pacer_ = {};  // It keeps the file open, and FUSE cannot remove an open file.
     if ((journal && fsync(journal.get()) != 0) || (std::exchange(has_unsynced_files_, false) &&
                                                    syncfs(mirrors_.front().root.descriptor()) != 0))
       return os::os_error("cannot sync " + mirrors_.front().directory.path());

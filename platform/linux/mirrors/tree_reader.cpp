@@ -92,6 +92,11 @@ Result<bool> FileFinder::stat(const std::string& path, struct stat& info) {
     ES_CHECK(place.ok() ? check_vanished(path) : check_vanished(path, place.error()));
     return false;
   }
+  // FUSE may cache the size and the times for each name apart, and so hide a write under another name.
+  if (struct stat fresh{};
+      S_ISREG(info.st_mode) && info.st_nlink > 1 &&
+      fstatat(place->first, place->second, &fresh, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC) == 0)
+    info = fresh;
   if (path.size() > layers::RootedDir::kMaxPathBytes ||
       static_cast<size_t>(std::ranges::count(path, '/')) >= layers::RootedDir::kMaxDepth)
     return about_file(path, {Errc::kLimit, "its path is too long"});

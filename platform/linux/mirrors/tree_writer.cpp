@@ -74,6 +74,8 @@ Status TreeWriter::create(const Record& change) {
   }
   // The finder has this file's own directory, which stays.
   if (parent == root_.descriptor()) finder_.forget();
+  // The pacer keeps files open, and FUSE cannot remove an open file.
+  if (change.kind == Record::kRemove) pacer_ = {};
   ES_CHECK(os::remove_tree(parent, name));
   if (change.kind == Record::kRemove) return {};
   int result = 0;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <map>
 #include <string>
@@ -125,6 +126,14 @@ Status copy_attributes(int from, int to) {
   const timespec times[] = {info.st_atim, info.st_mtim};
   futimens(to, times);
   return {};
+}
+
+// FUSE, as for NTFS and exFAT, may refuse the flag.
+bool move_unless_taken(int from, int to, const char* name) {
+  if (renameat2(from, name, to, name, RENAME_NOREPLACE) == 0 || errno == EEXIST) return true;
+  if (errno != EINVAL && errno != ENOSYS) return false;
+  if (struct stat info{}; fstatat(to, name, &info, AT_SYMLINK_NOFOLLOW) == 0) return true;
+  return errno == ENOENT && renameat(from, name, to, name) == 0;
 }
 
 }  // namespace es::volumes

@@ -14,4 +14,8 @@ Status copy_tree(int from, int to);
 // Copies the owner, mode, times and extended attributes of one open file. Errors: kIo.
 Status copy_attributes(int from, int to);
 
+// Moves a file between two open directories, unless `to` has that name. Returns false, and sets errno,
+// after an error.
+bool move_unless_taken(int from, int to, const char* name);
+
 }  // namespace es::volumes

@@ -78,10 +78,7 @@ Status move_entries(const std::string& from, const std::string& to) {
   ES_TRY(const os::FileHandle target, open_directory(to));
   os::DirectoryReader files(from);
   while (const dirent* one = files ? files.next() : nullptr) {
-    if (renameat2(files.descriptor(), one->d_name, target.get(), one->d_name, RENAME_NOREPLACE) !=
-            0 &&
-        errno != EEXIST)
-      break;
+    if (!move_unless_taken(files.descriptor(), target.get(), one->d_name)) break;
   }
   return errno == 0 && fsync(target.get()) == 0 ? Status()
                                                 : os::os_error("cannot move the files of " + from);
@@ -436,7 +433,10 @@ Status VolumeStore::check_not_being_replaced(const std::string& name) const {
 }
 
 Status VolumeStore::exchange_data(const std::string& name, const std::string& replacement) const {
-  if (!has_data_of(name, replacement)) {
+  // FUSE may refuse to exchange two names. The old data then waits under a third one, which tells the
+  // next attempt how far this one has come.
+  const std::string waiting = directory_of(replacement) + "/exchanged";
+  if (!has_data_of(name, replacement) && !os::exists(waiting)) {
     ES_TRY(const VolumeMerge files, VolumeMerge::open(directory_of(name)));
     if (files.highest_serial() > 0)
       ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile,
@@ -444,8 +444,15 @@ Status VolumeStore::exchange_data(const std::string& name, const std::string& re
     ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
     ES_CHECK(os::remove_file(directory_of(name) + kConflictFile));
     if (renameat2(AT_FDCWD, data_path(name).c_str(), AT_FDCWD, data_path(replacement).c_str(),
-                  RENAME_EXCHANGE) != 0)
-      return os::os_error("cannot replace " + data_path(name));
+                  RENAME_EXCHANGE) != 0) {
+      if (errno != EINVAL) return os::os_error("cannot replace " + data_path(name));
+      ES_CHECK(os::rename_durably(data_path(name), waiting));
+    }
+  }
+  if (os::exists(waiting)) {
+    if (!os::exists(data_path(name)))
+      ES_CHECK(os::rename_durably(data_path(replacement), data_path(name)));
+    ES_CHECK(os::rename_durably(waiting, data_path(replacement)));
   }
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
