@@ -74,20 +74,22 @@ TEST_CASE("a full file stays until a newer one is sound, and as the second one")
     std::string_view sound, damaged;
     size_t kept_full_files;
     const char* removable;
-  } cases[] = {{"1 2/1 3 4/3", "", "", 1, "2 "},     {"1 2/1 3 4/3", "3", "", 1, "2 1 "},
-               {"1 2/1 3 4/3", "3", "", 2, "2 "},    {"1 3 4/3", "", "3", 1, ""},
-               {"1 2 3", "3", "", 2, ""},            {"1 2 3", "23", "", 2, "1 "},
-               {"1 2 3", "3", "2", 2, "2 "},         {"1 2m 3m", "13", "", 2, "2 "},
-               {"1 2! 3/2", "2", "", 1, "1 "},       {"1! 2 3/2", "", "", 1, ""},
+  } cases[] = {{"1 2/1 3 4/3", "", "", 1, "2 "},  {"1 2/1 3 4/3", "3", "", 1, "2 1 "},
+               {"1 2/1 3 4/3", "3", "", 2, "2 "}, {"1 3 4/3", "", "3", 1, ""},
+               {"1 2 3", "3", "", 2, ""},         {"1 2 3", "23", "", 2, "1 "},
+               {"1 2 3", "3", "2", 2, "2 "},      {"1 2m 3m", "13", "", 2, "2 "},
+               {"1 2! 3/2", "2", "", 1, "1 "},    {"1! 2 3/2", "", "", 1, ""},
                {"1 2! 3 4/3", "2", "", 1, ""}};
   for (const auto& one : cases) {
     std::vector<BackupFile> files = backup_files(one.files);
     for (BackupFile& file : files) {
       const std::string digit = std::to_string(file.number);
-      if (one.sound.contains(digit) || one.damaged.contains(digit)) file.is_sound = one.sound.contains(digit);
+      if (one.sound.contains(digit) || one.damaged.contains(digit))
+        file.is_sound = one.sound.contains(digit);
     }
     std::string removable;
-    for (const BackupFile& file : removable_files(files, expired_files(files, 1, 1), one.kept_full_files))
+    for (const BackupFile& file :
+         removable_files(files, expired_files(files, 1, 1), one.kept_full_files))
       removable += std::to_string(file.number) + " ";
     CHECK_MESSAGE(removable == one.removable, std::string(one.files));
   }
