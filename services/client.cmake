@@ -8,7 +8,7 @@ function(client_library name directory)
   add_library(client_${name} OBJECT)
   es_add_sources(client_${name} ${sources})
   es_own_target(client_${name})
-  target_link_libraries(client_${name} PUBLIC tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
+  target_link_libraries(client_${name} PUBLIC tp_fmt tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
 endfunction()
 
 client_library(core core base/* text_template/* model/* wire/* state/* identity/join_token identity/base32 identity/packed_address
@@ -25,7 +25,7 @@ client_library(platform platform/linux
   os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/local_program os/message_socket os/open_inside
   os/text_file os/wall_clock os/write_pacer)
 client_library(shared services/shared
-  json/* yaml/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
+  json/* yaml/* http/* specs/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/key_list bundle/manifest upgrade/board_trust bundle/sealing upgrade/programs upgrade/systems upgrade/transfer)
 client_library(cli services/client *)
 

@@ -1,1 +1,1 @@
-es_module(base)
+es_module(base LIBS tp_fmt)

@@ -42,6 +42,8 @@ struct StoredImage {
   uint64_t load_count = 0;     // how often a user has loaded or tagged it on this node
   // Set by the leader: no node had loaded this image. The node keeps it only for a failover.
   bool is_from_registry = false;
+  // Set by the leader: a pull has found a newer image for its name, and nobody has loaded it since.
+  bool is_pulled_over = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &StoredImage::name), field(2, "Digest", &StoredImage::digest),
@@ -50,8 +52,16 @@ struct StoredImage {
       field(6, "Superseded", &StoredImage::is_superseded),
       field(7, "NamedAt", &StoredImage::named_at),
       field(8, "LoadCount", &StoredImage::load_count, since(12)),
-      field(9, "FromRegistry", &StoredImage::is_from_registry, since(12)));
+      field(9, "FromRegistry", &StoredImage::is_from_registry, since(12)),
+      field(10, "PulledOver", &StoredImage::is_pulled_over, since(14)));
   bool operator==(const StoredImage&) const = default;
+};
+
+// What the registry of its name knows of a loaded image.
+enum class LoadedOrigin : uint8_t {
+  kUnknown,  // The repository lacks the image, so it may have been built locally.
+  kEarlier,  // The repository has the image, but the name means another one by now.
+  kCurrent,
 };
 
 struct KeptImage {

@@ -61,6 +61,7 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
         image.state != ImageState::kLoaded && catalog.find(image.digest).empty();
     image.sequence = 0;
     image.is_superseded = false;
+    image.is_pulled_over = false;
     image.named_at = {};
     for (const StoredImage& old : known->images) {
       if (old.digest != image.digest || old.state != image.state) continue;
@@ -69,6 +70,7 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
       if (old.name != image.name) continue;
       image.sequence = old.sequence;
       image.named_at = old.named_at;
+      image.is_pulled_over = old.is_pulled_over && old.load_count == image.load_count;
     }
     if (image.name.empty() || image.sequence != 0) continue;
     image.sequence = last_sequence_of(draft, image.name) + 1;
@@ -102,6 +104,20 @@ void mark_superseded_images(state::Draft& draft, const Service& before, const Se
   mark_superseded_images(draft, images_in_use(before), after);
   for (const std::string& image : images_of(after.spec.task->container))
     mark_image(draft, ImagePin::parse(image), false);
+}
+
+void mark_pulled_over(state::Draft& draft, const Labels& digests) {
+  const auto needs_mark = [&](const StoredImage& image) {
+    return !image.is_pulled_over && label_value(digests, image.name.c_str()) == image.digest;
+  };
+  for (const auto& known : draft.nodes()) {
+    if (std::ranges::none_of(known->images, needs_mark)) continue;
+    Node node = *known;
+    for (StoredImage& image : node.images) {
+      if (needs_mark(image)) image.is_pulled_over = true;
+    }
+    draft.put(std::move(node));
+  }
 }
 
 void remember_image(state::Draft& draft, const ServiceSpec& spec) {

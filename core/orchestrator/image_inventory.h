@@ -20,6 +20,9 @@ void mark_superseded_images(state::Draft& draft, const Service& before, const Se
 void mark_superseded_images(state::Draft& draft, std::vector<std::string> old,
                             const Service& after = {});
 
+// Sets StoredImage::is_pulled_over for each of these digests under its name.
+void mark_pulled_over(state::Draft& draft, const Labels& digests);
+
 // Records the image of a service that is being removed, if it is pinned and from a registry.
 void remember_image(state::Draft& draft, const ServiceSpec& spec);
 

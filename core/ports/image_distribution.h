@@ -12,6 +12,7 @@
 #include "core/base/result.h"
 #include "core/model/platform.h"
 #include "core/model/registry_login.h"
+#include "core/model/stored_image.h"
 
 namespace es::ports {
 
@@ -23,6 +24,8 @@ struct PullRequest {
   bool needs_platform = false;
   // It differs for each deploy. After a lack of room, a new deploy gets a new attempt at once.
   uint64_t deploy_key = 0;
+  // resolve() also says what the registry knows of the loaded image with this ID and `platform`.
+  std::string loaded_id = {};
 };
 
 struct LayerProgress {
@@ -40,6 +43,7 @@ struct RegistryEntry {
   std::string media_type;
   uint64_t size_bytes = 0;  // of that document
   std::vector<Platform> platforms;
+  LoadedOrigin loaded = LoadedOrigin::kUnknown;  // See PullRequest::loaded_id.
 };
 
 class ImageDistribution {

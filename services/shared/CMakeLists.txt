@@ -2,6 +2,7 @@
 add_subdirectory(yaml)
 add_subdirectory(http)
 add_subdirectory(images)
+add_subdirectory(specs)
 add_subdirectory(schema)
 add_subdirectory(status)
 add_subdirectory(registry)

@@ -12,7 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/internals/formats/api.md"
 ACCESS = {"kAnyNode": "any node", "kManager": "a manager", "kLinearizable": "a manager"}
 SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "WallTime": "time", "Labels": "object of strings",
-           "Duration": "nanoseconds", "json::Json": "JSON"}
+           "Duration": "nanoseconds", "json::Json": "JSON", "Stack": "[stacks](bundle.md#stacks)"}
 ALIASES = {"HostPaths": "std::vector<HostPath>"}
 INTRODUCTION = """# The API at /edgeswarm/v1
 

@@ -18,6 +18,7 @@ PLAIN_ENUMS = ("Errc", "layers::DeltaRecord", "layers::TarEntry::Kind", "mirrors
 FORMAT_CONSTANTS = r"k\w*(?:Record|RecordPrefix|Field|AssociatedData)|k(?:Delta|Backup|KeyList|BootState)?Magic|k(?:Query|Reply)Kind"
 # The field lists here are documents in JSON. Those of services/daemon are Docker's.
 JSON_DIRECTORIES = ("services/shared/", "services/client/", "services/onboard/")
+JSON_FORMS = {"Stack": "std::vector<specs::StackObject>"}  # The JSON of these types is that of another one.
 
 
 def read_layouts(program):
@@ -83,6 +84,7 @@ def json_rows(declared, encoded):
             continue
         for _, field, member in declared.fields(name):
             kind, default = declared.members(name)[member]
+            kind = re.sub(r"\w+", lambda word: JSON_FORMS.get(word[0], word[0]), kind)
             yield f'{name} "{field}"', described(re.sub(r"std::|_t\b| ", "", kind).replace("vector<", "list<"), default)
             pending += {declared.resolve(word, name) for word in re.findall(r"[\w:]+", kind)} - {None, *pending}
 

@@ -32,6 +32,7 @@ for _module in ("scheduler", "orchestrator"):
     CORE[_module] |= {"placement", "volumes"}  # both give nodes to tasks
 CORE["volumes"].add("placement")  # a copy goes only where its tasks can follow
 CORE["dispatcher"].add("placement")  # a node learns whether another one could replace its task
+CORE["planner"] = {"base", "model", "wire", "state", "identity", "orchestrator", "scheduler"}  # tries a release before it is sent
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 
@@ -43,7 +44,8 @@ SHARED = {
     "images": {"json"},
     "registry": {"json", "http", "images"},
     "config": {"registry"},
-    "schema": {"json"},
+    "specs": {"json"},
+    "schema": {"json", "specs"},
     "status": {"json", "http", "registry", "schema"},
     "bundle": {"json"},
     "upgrade": {"json", "images", "version", "bundle", "config"},
@@ -91,11 +93,11 @@ PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}
 PURE_TESTS = ("scenario", "sim", "linearizability")
 DOCTEST = "doctest/doctest.h"
 
-# The pure part of the standard library: no clock, thread, lock, file, stream or entropy.
+# The pure part of the standard library, and {fmt}: no clock, thread, lock, file, stream or entropy.
 PURE_HEADERS = set("""algorithm any array bit bitset cctype cerrno cfloat charconv cinttypes climits cmath compare concepts
 cstdarg cstddef cstdint cstdio cstdlib cstring deque exception forward_list functional initializer_list iterator limits
 list map memory new numeric optional queue ranges ratio set source_location span stack stdexcept string string_view tuple
-type_traits typeindex typeinfo unordered_map unordered_set utility valarray variant vector version""".split())
+type_traits typeindex typeinfo unordered_map unordered_set utility valarray variant vector version fmt/format.h""".split())
 
 # Only the thread pool and the store start threads, and a job may start the stages of its pipeline.
 THREAD_START = r"\b(std::j?thread\b(?!::)|std::async\b|pthread_create\b|uv_thread_create\w*|uv_queue_work\b)"
@@ -384,6 +386,8 @@ def build_file_violations(root, path, test_libraries):
         other = library[len("es_"):] if library.startswith("es_") else None
         # If services has a module with the same name, the library of core has a prefix.
         other = None if other is None or other in DAEMON else other.removeprefix("core_")
+        if library == "tp_fmt":
+            continue
         if other not in CORE and not (pure and library in test_libraries):
             yield line, f"{'/'.join(parts[:-1])} links only core, not {library}"
         elif module and other != module and other not in CORE[module]:

@@ -41,8 +41,8 @@ es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body
         SOURCES services/daemon/api/documents/service_document.cpp
-                services/daemon/api/documents/node_document.cpp services/daemon/api/documents/cluster_document.cpp services/daemon/api/documents/shapes.cpp
-        LIBS es_json es_orchestrator)
+                services/daemon/api/documents/node_document.cpp services/daemon/api/documents/cluster_document.cpp
+        LIBS es_json es_specs es_orchestrator)
 set(image_sources services/shared/images/archive_plan.cpp services/shared/images/image_config.cpp
                   services/shared/images/manifest.cpp services/shared/images/platform_match.cpp services/shared/images/reference.cpp
                   services/shared/images/saved_digests.cpp services/shared/images/variants.cpp)
@@ -60,7 +60,7 @@ file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_S
      ${CMAKE_SOURCE_DIR}/services/client/spec/*.cpp)
 es_fuzz(compose
         SOURCES ${stack_sources} services/client/console/human.cpp services/shared/images/reference.cpp services/shared/yaml/yaml.cpp
-        LIBS es_json es_state es_linux_os tp_yaml)
+        LIBS es_json es_specs es_state es_linux_os tp_yaml)
 es_fuzz(settings
         SOURCES services/shared/config/config_file.cpp services/shared/config/daemon_flags.cpp
                 services/shared/config/file_keys.cpp services/shared/config/board_files.cpp services/shared/registry/url.cpp

@@ -7,6 +7,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/wire/codec.h"
 #include "services/daemon/api/documents/documents.h"
+#include "services/shared/specs/service_spec.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -44,7 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (kind % 3 == 0) {
     const auto read = [](const json::Json& document) {
       json::UnknownNames unknown;
-      return daemon::api::read_service_spec(document, unknown);
+      return specs::read_service_spec(document, unknown);
     };
     round_trip<ServiceSpec>(*body, read, [](const ServiceSpec& spec) {
       Service service;

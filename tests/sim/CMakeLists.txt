@@ -2,13 +2,13 @@
 # the core, for which a daemon need not wait.
 es_layer(simulator OPTIMIZED)
 if(CMAKE_BUILD_TYPE STREQUAL Debug AND ES_LAYER)
-  es_module(simulated_core ONLY ${CMAKE_SOURCE_DIR}/core/*.cpp)
+  es_module(simulated_core LIBS tp_fmt ONLY ${CMAKE_SOURCE_DIR}/core/*.cpp)
   target_compile_options(layer_simulator PRIVATE -fno-exceptions) # less code to optimise
   # The linker keeps the first copy of each template, which must be an optimised one.
   target_link_options(layer_simulator INTERFACE LINKER:--whole-archive,$<TARGET_FILE:layer_simulator>,--no-whole-archive)
 else()
   add_library(es_simulated_core INTERFACE)
-  target_link_libraries(es_simulated_core INTERFACE es_core_distribution es_driver es_membership es_updater)
+  target_link_libraries(es_simulated_core INTERFACE es_core_distribution es_driver es_membership es_planner es_updater)
 endif()
 
 # Scenarios and unit tests use both simulators, too.

@@ -7,6 +7,7 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_view.h"
 #include "core/placement/data_group.h"
+#include "core/planner/release_plan.h"
 #include "core/state/dirty.h"
 
 namespace es::sim {
@@ -31,6 +32,28 @@ bool has_starts_ahead(const state::Tables& tables, const Service& service) {
   };
   return service.is_rebalancing ||
          std::ranges::any_of(tables.tasks_of_service(service.id), will_start);
+}
+
+// Returns what a manager makes of the files that `command` stands for.
+Result<orchestrator::SubmitRelease> planned(const state::Tables& tables,
+                                            const orchestrator::SubmitRelease& command) {
+  const StackRelease& release = command.releases.front();
+  planner::ReleaseInputs inputs{{{}, release.origin, command.prunes}};
+  for (size_t i = 0; i < release.services.size(); ++i) {
+    StackService& service = inputs.order.stacks[release.stack].services.emplace_back();
+    service.spec = release.services[i];
+    service.sets_failure_action = release.plans[i].failure_action != FailureAction::kRollback;
+  }
+  state::Liveness liveness;
+  for (const auto& [id, node] : tables.rows<Node>()) liveness.set(id, NodeState::kReady);
+  const planner::PlanTools tools{
+      [](std::string_view content) { return std::string(content); },
+      [](const ServiceSpec&, const ServiceSpec&) { return std::vector<std::string>(); }};
+  ES_TRY(
+      planner::ReleasePlan plan,
+      planner::plan_release({tables, liveness, tables.cluster()->meta.updated_at, tools}, inputs));
+  ES_ASSERT(plan.preparations.empty() && plan.release.releases == command.releases);
+  return std::move(plan.release);
 }
 
 }  // namespace
@@ -58,7 +81,11 @@ orchestrator::Command ReleaseWorkload::draw_command() {
   }
   StackRelease release = stack_.edit(prng_.chance(2, 5));
   release.origin = origin;
-  return orchestrator::SubmitRelease{{std::move(release)}, prng_.chance(4, 5)};
+  const orchestrator::SubmitRelease command{{std::move(release)}, prng_.chance(4, 5)};
+  Board* const leader = cluster_.leader();
+  if (leader == nullptr) return command;
+  // The leader must refuse by itself what the planner refuses, because its tables may be newer.
+  return planned(*leader->node()->tables(), command).value_or(command);
 }
 
 // No program opens its data twice, and no old version opens what a newer one has written.

@@ -23,6 +23,7 @@ endfunction()
 
 system_library(archive 3.7.4 libarchive)
 system_library(curl 8.6 libcurl)
+system_library(fmt 10.1 fmt)
 system_library(json 3.11 nlohmann_json)
 system_library(llhttp 9.2 libllhttp)
 system_library(mbedtls 3.6.1 mbedtls mbedx509 mbedcrypto)

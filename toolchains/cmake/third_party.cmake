@@ -75,6 +75,12 @@ tp_library(json INCLUDE ${json}/single_include)
 tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
 set(ES_DYGRAPHS ${dygraphs}/dygraph.min.js)
 
+# A fixed separator keeps the locales out, which cost 1 MB. clang 22 compiles the source of this version only as C++17.
+tp_directory(fmt fmt)
+tp_library(fmt SOURCES ${fmt}/src/format.cc INCLUDE ${fmt}/include DEFINES FMT_STATIC_THOUSANDS_SEPARATOR=44)
+set_target_properties(tp_fmt PROPERTIES CXX_STANDARD 17)
+target_compile_options(tp_fmt PRIVATE -fno-exceptions)
+
 tp_directory(yaml yaml)
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})
 tp_library(yaml

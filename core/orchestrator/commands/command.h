@@ -279,11 +279,14 @@ struct SubmitRelease {
   Labels locations = {};  // the prefix for messages about a service, by its name
   std::vector<std::string> spared =
       {};  // the services of profiles that are not active; none is pruned
+  Labels pulled_over =
+      {};  // The digests of loaded images, by name; see StoredImage::is_pulled_over.
 
-  static constexpr auto kFields = field_list(field(1, "Releases", &SubmitRelease::releases),
-                                             field(2, "Prunes", &SubmitRelease::prunes),
-                                             field(3, "Locations", &SubmitRelease::locations),
-                                             field(4, "Spared", &SubmitRelease::spared, since(13)));
+  static constexpr auto kFields = field_list(
+      field(1, "Releases", &SubmitRelease::releases), field(2, "Prunes", &SubmitRelease::prunes),
+      field(3, "Locations", &SubmitRelease::locations),
+      field(4, "Spared", &SubmitRelease::spared, since(13)),
+      field(5, "PulledOver", &SubmitRelease::pulled_over, since(14)));
   bool operator==(const SubmitRelease&) const = default;
 };
 

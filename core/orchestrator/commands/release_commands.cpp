@@ -351,6 +351,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     }
     if (requested.restored_number == 0) volumes::turn_on_wanted_mirrors(draft, requested.services);
   }
+  mark_pulled_over(draft, command.pulled_over);
   for (const auto& [last, release] : repeated) update_last_release(draft, *last, release);
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
   if (origin.bundle) accept_bundle(draft, origin, stacks, !accepted.empty());

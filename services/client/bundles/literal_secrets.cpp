@@ -3,11 +3,8 @@
 #include <algorithm>
 
 #include "core/base/ascii.h"
-#include "core/base/base64.h"
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
-#include "services/client/console/document.h"
-#include "services/client/stack/project_path.h"
 
 namespace es::client::bundles {
 
@@ -43,19 +40,19 @@ bool is_literal_secret(std::string_view name, std::string_view value) {
          !os::matches_any("/* ./* ../* true false yes no on off 0 1", lowered(value));
 }
 
-Result<std::string> find_literal_secret(const std::vector<schema::StackObject>& objects) {
-  for (const schema::StackObject& one : objects) {
-    if (one.kind == "config" &&
-        has_private_key(from_base64(text_at(one.spec, "/Data")).value_or("")))
+std::string find_literal_secret(const ProjectStack& project) {
+  for (const StackFile& one : project.stack.files) {
+    if (one.kind == FileKind::kConfig && one.spec && has_private_key(one.spec->data))
       return one.location + "it has a private key";
-    for (const Json& entry : value_at(one.spec, "/TaskTemplate/ContainerSpec/Env")) {
-      const KeyValue variable = split_key_value(text_of(entry));
+  }
+  for (const StackService& one : project.stack.services) {
+    for (const std::string& entry : one.container().env) {
+      const KeyValue variable = split_key_value(entry);
       if (is_literal_secret(variable.key, variable.value) || has_private_key(variable.value))
         return one.location + "the value of " + variable.key + " seems to be secret";
     }
   }
-  ES_TRY(const std::vector<BoundPath> paths, bound_paths_of(objects));
-  for (const BoundPath& source : paths) {
+  for (const BoundPath& source : project.paths) {
     for (const auto& [path, file] : source.content.file_list()) {
       if (file.kind != layers::TarEntry::Kind::kFile || file.size_bytes > kMaxKeyFileBytes)
         continue;
@@ -64,7 +61,7 @@ Result<std::string> find_literal_secret(const std::vector<schema::StackObject>& 
         return source.location + source.title_of(path) + " has a private key";
     }
   }
-  return std::string();
+  return {};
 }
 
 }  // namespace es::client::bundles

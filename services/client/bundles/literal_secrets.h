@@ -3,10 +3,8 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "core/base/result.h"
-#include "services/shared/schema/stack.h"
+#include "services/client/stack/project_path.h"
 
 namespace es::client::bundles {
 
@@ -15,7 +13,7 @@ namespace es::client::bundles {
 bool is_literal_secret(std::string_view name, std::string_view value);
 
 // Returns a sentence that names the first such variable or private key, but never its value; empty if
-// there is none. It reads the bound files. Errors: those of bound_paths_of().
-Result<std::string> find_literal_secret(const std::vector<schema::StackObject>& objects);
+// there is none. It reads the bound files.
+std::string find_literal_secret(const ProjectStack& project);
 
 }  // namespace es::client::bundles

@@ -14,7 +14,7 @@
 #include "services/client/bundles/image_packing.h"
 #include "services/client/bundles/private_values.h"
 #include "services/client/bundles/sealed_files.h"
-#include "services/client/console/document.h"
+#include "services/client/bundles/stack_part.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/signing_key.h"
 #include "services/client/stack/bind_sources.h"
@@ -22,7 +22,6 @@
 #include "services/client/stack/file_image.h"
 #include "services/client/stack/local_engine.h"
 #include "services/shared/images/reference.h"
-#include "services/shared/json/json.h"
 #include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/systems.h"
 
@@ -59,12 +58,9 @@ Result<Content> pack_bind_source(const BoundPath& source, const SharedDirectory*
   return pack_archive(source.name, file, shared);
 }
 
-// Adds a part for each large path, and gives the objects of kBindKind the form that a bundle stores.
+// Adds a part for each large path, and gives the paths the form that a bundle stores.
 Status pack_bound_paths(const std::string& stack, const StackOptions& options,
-                        std::vector<compose::StackObject>& objects,
-                        std::vector<Content>& contents) {
-  ES_TRY(std::vector<BoundPath> paths, bound_paths_of(objects));
-  std::erase_if(objects, [](const compose::StackObject& one) { return one.kind == kBindKind; });
+                        std::vector<BoundPath>& paths, std::vector<Content>& contents) {
   for (BoundPath& one : paths) {
     if (!one.content.error.empty()) return invalid(one.location + one.content.error);
     if (!one.content.image.empty()) {
@@ -78,17 +74,15 @@ Status pack_bound_paths(const std::string& stack, const StackOptions& options,
         one.content.tracked_data.clear();
       }
     }
-    objects.push_back(stack_object_of(one));
   }
   return {};
 }
 
-Labels logins_to_seal(const Console& console, const std::string& stack,
-                      const std::vector<compose::StackObject>& objects) {
-  Labels logins = logins_for(console, objects);
+Labels logins_to_seal(const Console& console, const std::string& name, const Stack& stack) {
+  Labels logins = logins_for(console, stack);
   std::erase_if(logins, [](const auto& one) { return one.second.empty(); });
   if (logins.empty())
-    console.warn("WARNING: no image of stack " + stack + " has a login; see `edgeswarm login`\n");
+    console.warn("WARNING: no image of stack " + name + " has a login; see `edgeswarm login`\n");
   return logins;
 }
 
@@ -204,37 +198,32 @@ static Status pack_stack(const Console& console, const std::string& name,
   const PrivateValues private_values(project);
   BindOptions binds = options.binds;
   binds.signing_key = os::read_small_file(key_file).value_or("");
-  ES_TRY(auto objects, plan_with_warnings(console, project, binds));
+  ES_TRY(ProjectStack planned, plan_with_warnings(console, project, binds));
   for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
   if (!options.is_sealed && !options.has_public_values)
-    ES_CHECK(private_values.check_public(objects, options.builds));
-  Json list = Json::array();
-  ES_CHECK(pack_bound_paths(name, options, objects, contents));
-  for (const compose::StackObject& one : objects) {
-    if (one.kind == "secret" && !one.spec.is_null() && !options.is_sealed)
+    ES_CHECK(private_values.check_public(planned, options.builds));
+  ES_CHECK(pack_bound_paths(name, options, planned.paths, contents));
+  for (const StackFile& one : planned.stack.files) {
+    if (one.kind == FileKind::kSecret && one.spec && !options.is_sealed)
       return invalid(one.location +
                      "a bundle cannot contain secrets unless it is sealed; add --site SITE.pub, or "
                      "mark this one as external");
-    list.push_back({{"Kind", one.kind}, {"Name", one.name}, {"Spec", one.spec}});
   }
   const ReleaseOrigin origin = origin_of(project.directory);
-  list[0]["User"] = origin.user;
-  list[0]["Commit"] = origin.commit;
-  if (options.binds.is_forced) list[0]["Forced"] = true;
-  if (options.with_registry_auth) list[0]["Logins"] = logins_to_seal(console, name, objects);
-  ES_TRY(auto built, save_images(console, project, objects, {options.builds, false},
+  StackSender sender{origin.user, origin.commit, options.binds.is_forced};
+  if (options.with_registry_auth) sender.logins = logins_to_seal(console, name, planned.stack);
+  ES_TRY(auto built, save_images(console, project, planned.stack.services, {options.builds, false},
                                  options.platforms.empty() ? std::vector<std::string>{"linux/arm64"}
                                                            : options.platforms));
   for (SavedImage& image : built) {
     ES_TRY(contents.emplace_back(), pack_archive(image.title, image.archive, options.shared));
   }
-  std::string text = json::print(list);
+  std::string text = print_stack_part({planned, sender});
   if (text.size() > kMaxStackBytes)
     return over_limit("stack " + name +
                       " has more than 4 MiB with its configs and the files that it mounts");
   contents.push_back(in_memory(PartKind::kStack, name, std::move(text)));
-  std::ranges::copy_if(objects, std::back_inserter(contents.back().services),
-                       [](const compose::StackObject& one) { return one.kind == "service"; });
+  contents.back().services = std::move(planned.stack.services);
   return {};
 }
 
@@ -254,12 +243,12 @@ Result<std::vector<Content>> pack_stacks(const Console& console, const StackOpti
 
 Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents) {
   for (const Content& stack : contents) {
-    for (const compose::StackObject& service : stack.services) {
-      const std::string image = text_at(service.spec, "/TaskTemplate/ContainerSpec/Image");
+    for (const StackService& service : stack.services) {
+      const std::string& image = service.container().image;
       Result<bool> is_there = has_image(contents, image);
       if (!is_there.ok()) return prefixed(service.location, is_there.error());
-      for (const Json& name : json::member(service.spec, compose::kBuiltImagesMember))
-        *is_there = *is_there || has_image(contents, text_of(name)).value_or(false);
+      for (const std::string& name : service.built_images.value_or(std::vector<std::string>()))
+        *is_there = *is_there || has_image(contents, name).value_or(false);
       if (*is_there) continue;
       console.warn(one_line("WARNING: " + service.location + "the bundle does not contain " +
                             image + ", so the nodes must have it already, or reach its registry") +

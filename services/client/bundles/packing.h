@@ -21,8 +21,8 @@ struct Content {
   Part part;
   os::FileHandle file;  // empty: `bytes` has them
   std::string bytes;
-  ArchiveContents images = {};                      // of an archive
-  std::vector<compose::StackObject> services = {};  // of a stack
+  ArchiveContents images = {};              // of an archive
+  std::vector<StackService> services = {};  // of a stack
 
   // Reads from the start, and ends with kCorrupt if the file has changed. Use one reader at a time.
   layers::VerifiedSource read() const;

@@ -3,20 +3,18 @@
 #include <algorithm>
 #include <set>
 
-#include "core/base/base64.h"
 #include "core/base/text.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/text_file.h"
 #include "services/client/bundles/literal_secrets.h"
 #include "services/client/compose/dotenv.h"
-#include "services/client/console/document.h"
 
 namespace es::client::bundles {
 
 namespace {
 
-using compose::StackObject, compose::Value;
+using compose::Value;
 
 // The keys of a service that only choose an image, a port or a path, or that stay on this machine.
 constexpr std::string_view kPublicServiceKeys =
@@ -106,15 +104,15 @@ const Value* PrivateValues::find_in_service(const Value& service, bool builds) c
   return nullptr;
 }
 
-const Value* PrivateValues::find_in_definitions(const std::vector<StackObject>& objects) const {
+const Value* PrivateValues::find_in_definitions(const Stack& stack) const {
   for (const Value& config : document_["configs"].children) {
-    const auto packed = std::ranges::find_if(objects, [&](const StackObject& one) {
-      return one.kind == "config" && one.name == project_.name_of(config) && !one.spec.is_null();
+    const auto packed = std::ranges::find_if(stack.files, [&](const StackFile& one) {
+      return one.kind == FileKind::kConfig && one.name == project_.name_of(config);
     });
-    if (packed == objects.end()) continue;
-    const std::string data = from_base64(text_at(packed->spec, "/Data")).value_or("");
-    if (config["environment"] || ("/" + config["file"].text).ends_with("/.env") ||
-        std::ranges::count(contents_, data) > 0)
+    if (packed == stack.files.end()) continue;
+    const std::optional<FileSpec>& spec = packed->spec;
+    if (spec && (config["environment"] || ("/" + config["file"].text).ends_with("/.env") ||
+                 std::ranges::contains(contents_, spec->data)))
       return &config;
   }
   for (const char* section : {"configs", "networks", "volumes"}) {
@@ -132,7 +130,7 @@ const Value* PrivateValues::find_in_definitions(const std::vector<StackObject>& 
   return find_variable(document_["x-edgeswarm"]);
 }
 
-Status PrivateValues::check_public(const std::vector<StackObject>& objects, bool builds) const {
+Status PrivateValues::check_public(const ProjectStack& planned, bool builds) const {
   const Value* found = nullptr;
   for (const char* section : {"services", "jobs"}) {
     for (const Value& service : document_[section].children) {
@@ -140,16 +138,15 @@ Status PrivateValues::check_public(const std::vector<StackObject>& objects, bool
       if (found == nullptr && is_deployed) found = find_in_service(service, builds);
     }
   }
-  if (found == nullptr) found = find_in_definitions(objects);
+  if (found == nullptr) found = find_in_definitions(planned.stack);
   if (found != nullptr)
     return found->make_error("this takes a value from a file of variables or from the environment" +
                              remedy());
-  ES_TRY(const std::vector<BoundPath> paths, bound_paths_of(objects));
-  for (const BoundPath& one : paths) {
+  for (const BoundPath& one : planned.paths) {
     const std::string file = find_file(one);
     if (!file.empty()) return invalid(one.location + file + " has variables" + remedy());
   }
-  ES_TRY(const std::string literal, find_literal_secret(objects));
+  const std::string literal = find_literal_secret(planned);
   return literal.empty() ? Status() : invalid(literal + remedy());
 }
 

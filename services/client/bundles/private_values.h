@@ -20,14 +20,14 @@ class PrivateValues {
   // Checks the planned stack. A value that only chooses an image, a port or a path is public.
   // `builds`: the bundle has the images of the key `build`. Errors: kInvalid, which names the place,
   // but never the value.
-  Status check_public(const std::vector<compose::StackObject>& objects, bool builds) const;
+  Status check_public(const ProjectStack& planned, bool builds) const;
 
  private:
   // Returns the name of a file of variables in a bind source, such as "./app/.env"; empty if there
   // is none.
   std::string find_file(const BoundPath& source) const;
   const compose::Value* find_in_service(const compose::Value& service, bool builds) const;
-  const compose::Value* find_in_definitions(const std::vector<compose::StackObject>& objects) const;
+  const compose::Value* find_in_definitions(const Stack& stack) const;
   bool is_passed_on(const compose::Value& list, const compose::Value& entry) const;
   std::string read_listed_file(const compose::Value& entry) const;
 

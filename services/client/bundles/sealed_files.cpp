@@ -64,10 +64,9 @@ struct NeededFiles {
 
 // The name of an image follows from its files, so a site downloads no path that is unchanged.
 Result<std::vector<NeededFiles>> needed_files(EngineClient& engine, const BundleFile& file,
-                                              const schema::ReleaseRequest& request) {
+                                              const Deploy& deploy) {
   std::vector<NeededFiles> needed;
-  for (const auto& [stack, objects] : request.stacks) {
-    ES_TRY(const std::vector<BoundPath> paths, bound_paths_of(objects));
+  for (const auto& [stack, paths] : deploy.paths) {
     for (const BoundPath& path : paths) {
       const std::optional<SealedImage>& sealed = path.content.sealed;
       if (!sealed) continue;
@@ -102,16 +101,15 @@ Result<std::unique_ptr<layers::ByteSource>> open_sealed_files(layers::ByteSource
       std::make_unique<SealedRecords>(part, std::move(cipher), SealedRecords::Direction::kOpen));
 }
 
-Status fetch_sealed_files(EngineClient& engine, const BundleFile& file,
-                          const schema::ReleaseRequest& request) {
-  ES_TRY(const std::vector<NeededFiles> needed, needed_files(engine, file, request));
+Status fetch_sealed_files(EngineClient& engine, const BundleFile& file, const Deploy& deploy) {
+  ES_TRY(const std::vector<NeededFiles> needed, needed_files(engine, file, deploy));
   for (const NeededFiles& one : needed) ES_CHECK(file.fetch(*one.part));
   return {};
 }
 
 Status load_sealed_files(const Console& console, EngineClient& engine, const BundleFile& file,
-                         const schema::ReleaseRequest& request) {
-  ES_TRY(const std::vector<NeededFiles> needed, needed_files(engine, file, request));
+                         const Deploy& deploy) {
+  ES_TRY(const std::vector<NeededFiles> needed, needed_files(engine, file, deploy));
   for (const NeededFiles& one : needed) {
     ES_TRY(const auto sealed, file.read(*one.part));
     ES_TRY(const auto archive, open_sealed_files(*sealed, one.key));

@@ -9,7 +9,7 @@
 #include "services/client/bundles/packing.h"
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"
-#include "services/client/stack/project_path.h"
+#include "services/client/stack/deployment.h"
 #include "services/shared/bundle/bundle_file.h"
 
 namespace es::client::bundles {
@@ -23,12 +23,11 @@ Result<Content> seal_files(const std::string& stack, ProjectPath& source);
 Result<std::unique_ptr<layers::ByteSource>> open_sealed_files(layers::ByteSource& part,
                                                               std::string_view key);
 
-// Fetches the sealed images of the request's stacks that the cluster lacks. Errors: those of the bundle
+// Fetches the sealed images of the deploy that the cluster lacks. Errors: those of the bundle
 // and of the daemon.
-Status fetch_sealed_files(EngineClient& engine, const BundleFile& file,
-                          const schema::ReleaseRequest& request);
+Status fetch_sealed_files(EngineClient& engine, const BundleFile& file, const Deploy& deploy);
 // Loads the same images.
 Status load_sealed_files(const Console& console, EngineClient& engine, const BundleFile& file,
-                         const schema::ReleaseRequest& request);
+                         const Deploy& deploy);
 
 }  // namespace es::client::bundles

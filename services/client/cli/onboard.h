@@ -9,6 +9,7 @@
 #include "services/client/cli/command.h"
 #include "services/client/compose/stack.h"
 #include "services/client/stack/stack_objects.h"
+#include "services/shared/schema/stack.h"
 
 namespace es::client::cli {
 

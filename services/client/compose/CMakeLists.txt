@@ -1,1 +1,1 @@
-es_module(compose DEPS model json yaml schema console spec linux)
+es_module(compose DEPS model json yaml specs console spec linux)

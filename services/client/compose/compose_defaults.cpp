@@ -8,8 +8,6 @@
 #include "core/model/stack.h"
 #include "services/client/compose/affinity.h"
 #include "services/client/compose/extension.h"
-#include "services/client/console/document.h"
-#include "services/client/spec/flag.h"
 
 namespace es::client::compose {
 
@@ -29,25 +27,24 @@ const Value* find_swarm_key(const Value& service) {
 }
 
 // Compose would not restart a program that fails, but in the field, nobody else does.
-void set_restart_policy(Project& project, const Value& service, Json& spec) {
-  constexpr const char* kCondition = "/TaskTemplate/RestartPolicy/Condition";
-  if (!spec["Mode"].contains("Replicated") && !spec["Mode"].contains("Global")) return;
+void set_restart_policy(Project& project, const Value& service, ServiceSpec& spec) {
+  using enum RestartCondition;
+  if (!spec.mode.replicated && !spec.mode.global) return;
+  TaskSpec& task = spec.task.own();
   const Value& condition = service["deploy.restart_policy.condition"];
   if (!condition && service["restart"].text.empty()) {
     // Only apply_start_order() can have set this condition.
-    const bool is_step = text_at(spec, kCondition) == "on-failure";
-    spec["TaskTemplate"]["RestartPolicy"]["Condition"] = is_step ? "none" : "on-failure";
-  } else if (condition && condition.text != "on-failure" &&
-             text_at(spec, kCondition) == "on-failure") {
+    const bool is_step = task.restart.condition == kOnFailure;
+    task.restart.condition = is_step ? kNone : kOnFailure;
+  } else if (condition && condition.text != "on-failure" && task.restart.condition == kOnFailure) {
     project.warnings.push_back(condition.diagnostic(
         "another service waits for this one to complete, so it is restarted only on failure"));
   }
-  if (text_at(spec, kCondition) == "none" ||
-      number_at(spec, "/TaskTemplate/RestartPolicy/MaxAttempts") > 0)
-    container(spec)["Labels"][kRestartInterruptedLabel] = "true";
+  if (task.restart.condition == kNone || task.restart.max_attempts > 0)
+    task.container.labels[kRestartInterruptedLabel] = "true";
 }
 
-void name_containers(Project& project, const Value& service, Json& labels) {
+void name_containers(Project& project, const Value& service, Labels& labels) {
   labels.emplace("com.docker.compose.project", project.name);
   labels.emplace("com.docker.compose.service", service.key);
   const Value& name = service["container_name"];
@@ -75,14 +72,14 @@ void note_swarm_keys(Project& project) {
   }
 }
 
-Status apply_compose_defaults(Project& project, std::vector<StackObject>& services) {
-  for (StackObject& one : services) {
+Status apply_compose_defaults(Project& project, std::vector<StackService>& services) {
+  for (StackService& one : services) {
     if (project.follows_swarm()) break;
     const Value& service = definition_of(project, one);
     set_restart_policy(project, service, one.spec);
-    name_containers(project, service, container(one.spec)["Labels"]);
+    name_containers(project, service, one.own_container().labels);
     // Compose only labels a container as unhealthy, so its users never learn that a check is too strict.
-    container(one.spec)["Labels"].emplace(kUnhealthyLabel, "report");
+    one.own_container().labels.emplace(kUnhealthyLabel, "report");
   }
   return apply_affinity(project, services);
 }

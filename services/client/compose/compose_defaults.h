@@ -12,6 +12,6 @@ void note_swarm_keys(Project& project);
 
 // Call this after apply_start_order(). Adds to the notes and warnings of the project. Errors:
 // kInvalid if the services must share a node, and one of them cannot.
-Status apply_compose_defaults(Project& project, std::vector<StackObject>& services);
+Status apply_compose_defaults(Project& project, std::vector<StackService>& services);
 
 }  // namespace es::client::compose

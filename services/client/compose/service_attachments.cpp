@@ -203,8 +203,11 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
     return value.make_error(source + " does not exist; create it, or remove create_host_path");
   if ((is_relative || stays_in_place()) && !project_.in_place_node.empty())
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
-  for (Json& mount : container()["Mounts"]) {
+  Json& mounts = container()["Mounts"];
+  for (size_t index = 0; index < mounts.size(); ++index) {
+    Json& mount = mounts[index];
     if (mount["Target"] != target) continue;
+    relative_mounts_.erase(index);  // It may replace an earlier mount.
     const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
     const bool propagates = !propagation.empty() && !propagation.ends_with("private");
     const bool travels = is_relative || (!propagates && is_in_project(text_at(mount, "/Source")));
@@ -214,7 +217,7 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
                  : Status();
     if (propagates) return value.make_error("mount propagation needs an absolute path of the node");
     mount["Source"] = project_.absolute(source);
-    mount[kRelativeMember] = true;
+    relative_mounts_.insert(index);
   }
   return {};
 }

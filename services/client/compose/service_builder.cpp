@@ -9,6 +9,7 @@
 #include "services/client/compose/keys.h"
 #include "services/client/console/document.h"
 #include "services/client/spec/flag.h"
+#include "services/shared/specs/service_spec.h"
 
 namespace es::client::compose {
 
@@ -106,7 +107,7 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"deploy.rollback_config.order", &B::read_text, "rollback-order"},
 };
 
-Result<Json> ServiceBuilder::build() {
+Result<StackService> ServiceBuilder::build() {
   ES_CHECK(check(service_, "services"));
   if (!service_["image"] && !service_["build"])
     return service_.make_error("the key image is missing");
@@ -151,15 +152,21 @@ Result<Json> ServiceBuilder::build() {
   container()["Labels"][kStackLabel] = project_.name;
   if (!project_.in_place_node.empty())
     spec_["Labels"][kInPlaceLabel] = project_.in_place_node + ":" + project_.directory;
-  // A release has defaults of its own for these, so it must see whether the file sets them.
-  for (const auto& [key, config, member] :
-       {std::tuple("deploy.update_config.order", "UpdateConfig", "Order"),
-        {"deploy.update_config.failure_action", "UpdateConfig", "FailureAction"},
-        {"deploy.rollback_config.order", "RollbackConfig", "Order"}}) {
-    if (!service_[key] && spec_.contains(config)) spec_[config].erase(member);
-  }
   sort_lists();
-  return std::move(spec_);
+  return finish();
+}
+
+Result<StackService> ServiceBuilder::finish() {
+  out_.location = service_.diagnostic("");
+  Result<ServiceSpec> spec = specs::read_service_spec(spec_, out_.unknown_fields);
+  if (!spec.ok()) return prefixed(out_.location, spec.error());
+  out_.spec = std::move(*spec);
+  for (const size_t index : relative_mounts_)
+    out_.relative_targets.push_back(out_.container().mounts[index].target);
+  out_.sets_update_order = static_cast<bool>(service_["deploy.update_config.order"]);
+  out_.sets_failure_action = static_cast<bool>(service_["deploy.update_config.failure_action"]);
+  out_.sets_rollback_order = static_cast<bool>(service_["deploy.rollback_config.order"]);
+  return std::move(out_);
 }
 
 Status ServiceBuilder::check(const Value& map, const std::string& section) {

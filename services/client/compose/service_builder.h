@@ -2,21 +2,17 @@
 // ServiceBuilder: converts a compose service to a service specification. Most keys map to a flag of
 // `service create`, so both follow the same rules.
 
+#include <set>
 #include <span>
 #include <string>
 
+#include "core/model/stack_definition.h"
 #include "services/client/compose/project.h"
-#include "services/shared/schema/stack.h"
+#include "services/shared/json/json.h"
 
 namespace es::client::compose {
 
 using json::Json;
-
-using schema::kBuiltImagesMember, schema::kImageLabel;
-
-// Marks a bind mount whose source was a relative path. A deploy replaces such mounts
-// (services/client/stack/relative_binds.h), so the daemon never sees this member.
-constexpr const char* kRelativeMember = "Relative";
 
 // Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.
 Result<Json> object_of(const Value& map);
@@ -28,8 +24,8 @@ class ServiceBuilder {
   // Both arguments must outlive the builder.
   ServiceBuilder(Project& project, const Value& service) : project_(project), service_(service) {}
 
-  // Returns Docker's ServiceSpec, and adds to the project's warnings. Errors: kInvalid.
-  Result<Json> build();
+  // Adds to the project's warnings. Errors: kInvalid, kUnsupported.
+  Result<StackService> build();
 
  private:
   using B = ServiceBuilder;
@@ -46,6 +42,7 @@ class ServiceBuilder {
 
   Status check(const Value& map, const std::string& section);
   void sort_lists();
+  Result<StackService> finish();
   // With --in-place, returns true if the host's paths, devices and network mean those of that node.
   bool stays_in_place() const;
   bool is_in_project(const std::string& source) const;
@@ -102,7 +99,9 @@ class ServiceBuilder {
 
   Project& project_;
   const Value& service_;
-  Json spec_;
+  Json spec_;  // The flags work on Docker's JSON, and finish() converts it.
+  StackService out_;
+  std::set<size_t> relative_mounts_;  // These are indexes.
 };
 
 }  // namespace es::client::compose

@@ -122,7 +122,7 @@ Status ServiceBuilder::read_uts(const Value& value, const char* flag) {
 
 Status ServiceBuilder::read_pull_policy(const Value& value, const char*) {
   if (value.text == "always")
-    spec_[schema::kPullsAlwaysMember] = true;
+    out_.pulls_always = true;
   else if (value.text != "missing" && value.text != "if_not_present")
     project_.warnings.push_back(value.diagnostic("ignored; use always, --pull or --build"));
   return {};
@@ -130,19 +130,17 @@ Status ServiceBuilder::read_pull_policy(const Value& value, const char*) {
 
 // The first name is that of `docker compose -p STACK build`. Compose 1 and balena join with '_'.
 Status ServiceBuilder::read_build(const Value& value, const char*) {
-  Json names = Json::array();
-  spec_[kBuiltImagesMember] = names;
+  std::vector<std::string>& names = out_.built_images.emplace();
   if (service_["image"]) return {};
   for (const char* separator : {"-", "_"}) {
     for (const std::string& project : project_.compose_names()) {
       const auto name = parse_image(project + separator + lowered(service_.key));
-      if (name.ok() && std::ranges::count(names, Json(*name)) == 0) names.push_back(*name);
+      if (name.ok() && !std::ranges::contains(names, *name)) names.push_back(*name);
     }
   }
   if (names.empty()) return value.make_error("cannot name the image; add the key image");
   container()["Image"] = names[0];
   spec_["Labels"][kImageLabel] = names[0];
-  spec_[kBuiltImagesMember] = std::move(names);
   return {};
 }
 

@@ -4,7 +4,6 @@
 #include <set>
 
 #include "core/base/ascii.h"
-#include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/model/network.h"
 #include "core/model/static_address.h"
@@ -14,7 +13,8 @@
 #include "services/client/compose/keys.h"
 #include "services/client/compose/profiles.h"
 #include "services/client/compose/start_order.h"
-#include "services/client/console/document.h"
+#include "services/shared/specs/file_spec.h"
+#include "services/shared/specs/network_spec.h"
 
 namespace es::client::compose {
 
@@ -87,45 +87,66 @@ Result<std::string> content_of(const Project& project, const Value& file) {
   return variable->second;
 }
 
-Result<Json> file_spec(const Project& project, const Value& file) {
-  Json spec;
-  if (is_external(file)) return spec;
+Result<StackFile> plan_file(const Project& project, const Value& file, FileKind kind) {
+  StackFile out{kind, project.name_of(file), file.diagnostic("")};
+  if (is_external(file)) return out;
   const auto content = content_of(project, file);
   if (!content.ok()) return file.make_error(content.error().message);
-  spec["Name"] = project.name_of(file);
-  spec["Data"] = base64(*content);
-  spec["Templating"]["Name"] = file["template_driver"].text;
-  ES_TRY(spec["Labels"], labels_of(project, file));
-  return spec;
+  ES_TRY(const Json labels, labels_of(project, file));
+  Result<FileSpec> spec =
+      specs::read_file_spec({{"Name", out.name},
+                             {"Labels", labels},
+                             {"Templating", {{"Name", file["template_driver"].text}}}},
+                            kind);
+  if (!spec.ok()) return prefixed(out.location, spec.error());
+  spec->data = *content;
+  out.spec = std::move(*spec);
+  return out;
 }
 
 // Adds only the networks that a service uses.
-Status add_networks(Project& project, const std::vector<StackObject>& services,
-                    std::vector<StackObject>& objects) {
+Status add_networks(Project& project, Stack& stack) {
   std::set<std::string> used;
-  for (const StackObject& service : services) {
-    for (const Json& one : value_at(service.spec, "/TaskTemplate/Networks"))
-      used.insert(text_at(one, "/Target"));
+  for (const StackService& service : stack.services) {
+    for (const NetworkAttachmentConfig& one : service.spec.task->networks) used.insert(one.target);
   }
   std::vector<Value> networks = project.document["networks"].children;
   networks.emplace_back().key = "default";
   for (const Value& network : networks) {
-    ES_TRY(Json spec, network_spec(project, network));
+    ES_TRY(const Json request, network_spec(project, network));
     const std::string name = project.name_of(network);
-    if (used.erase(name) > 0)
-      objects.push_back({"network", name, network.diagnostic(""), std::move(spec)});
+    if (used.erase(name) == 0) continue;
+    StackNetwork& out = stack.networks.emplace_back(name, network.diagnostic(""));
+    if (request.is_null()) continue;
+    json::UnknownNames unknown;
+    Result<NetworkSpec> spec = specs::read_network_spec(request, unknown);
+    if (!spec.ok()) return prefixed(out.location, spec.error());
+    out.spec = std::move(*spec);
   }
   return {};
 }
 
-// Returns true if an item in the `list` of a service's container has `name` at `pointer`.
-bool is_used(const std::vector<StackObject>& services, const char* list, const char* pointer,
-             const std::string& name) {
-  return std::ranges::any_of(services, [&](const StackObject& service) {
-    return std::ranges::any_of(
-        json::member(value_at(service.spec, "/TaskTemplate/ContainerSpec"), list),
-        [&](const Json& one) { return text_at(one, pointer) == name; });
+bool uses_file(const Stack& stack, FileKind kind, const std::string& name) {
+  return std::ranges::any_of(stack.services, [&](const StackService& service) {
+    return std::ranges::any_of(files_of(service.container()), [&](const FileUse& use) {
+      return use.kind == kind && use.name == name;
+    });
   });
+}
+
+Status add_files(Project& project, FileKind kind, Stack& stack) {
+  const std::string section = std::string(to_string(kind)) + "s";
+  for (const Value& file : project.document[section].children) {
+    ES_CHECK(check_section(file, section, project.warnings));
+    // Only a build may need an unused secret, or a service whose profile is off. Another stack may use
+    // a config, so one is left out only if this stack cannot provide it.
+    if (!uses_file(stack, kind, project.name_of(file)) &&
+        (kind == FileKind::kSecret || is_external(file) ||
+         (file["file"] && !os::exists(project.absolute(file["file"].text)))))
+      continue;
+    ES_TRY(stack.files.emplace_back(), plan_file(project, file, kind));
+  }
+  return {};
 }
 
 // Some files make a volume an NFS share or a directory by variables, and leave these empty otherwise.
@@ -141,23 +162,24 @@ void remove_empty_driver_options(Value& document) {
 }
 
 // Adds the volumes that a service mounts, unless options say where their data is.
-void add_volumes(const Project& project, const std::vector<StackObject>& services,
-                 std::vector<StackObject>& objects) {
+void add_volumes(const Project& project, Stack& stack) {
   for (const Value& volume : project.document["volumes"].children) {
     const std::string name = project.name_of(volume);
-    if (volume["driver_opts"] || name.find("{{") != name.npos ||
-        !is_used(services, "Mounts", "/Source", name))
+    const auto mounts_it = [&](const StackService& service) {
+      return std::ranges::contains(service.container().mounts, name, &Mount::source);
+    };
+    if (volume["driver_opts"] || name.contains("{{") ||
+        std::ranges::none_of(stack.services, mounts_it))
       continue;
-    objects.push_back({"volume", name, volume.diagnostic(""), {}});
-    if (is_external(volume)) continue;
+    StackVolume& out = stack.volumes.emplace_back(name, volume.diagnostic(""), is_external(volume));
+    if (out.is_external) continue;
     for (const std::string& former : project.compose_names())
-      objects.back().spec["DockerNames"].push_back(volume["name"] ? name
-                                                                  : former + "_" + volume.key);
+      out.docker_names.push_back(volume["name"] ? name : former + "_" + volume.key);
   }
 }
 
 // A new program must not start after the migration of the old one.
-void pull_steps_with_their_services(const Project& project, std::vector<StackObject>& services) {
+void pull_steps_with_their_services(const Project& project, std::vector<StackService>& services) {
   const Value& defined = project.document["services"];
   for (const Value& service : defined.children) {
     if (service["pull_policy"].text != "always") continue;
@@ -165,15 +187,15 @@ void pull_steps_with_their_services(const Project& project, std::vector<StackObj
       if (dependency["condition"].text != "service_completed_successfully") continue;
       const Value* const step = defined.find(dependency.key);
       if (step == nullptr || (*step)["image"].text != service["image"].text) continue;
-      std::ranges::find(services, project.name + "_" + step->key, &StackObject::name)
-          ->spec[schema::kPullsAlwaysMember] = true;
+      std::ranges::find(services, project.name + "_" + step->key, &StackService::name)
+          ->pulls_always = true;
     }
   }
 }
 
 }  // namespace
 
-Result<std::vector<StackObject>> plan_stack(Project& project) {
+Result<Stack> plan_stack(Project& project) {
   note_swarm_keys(project);
   ES_CHECK(convert_jobs_to_services(project));
   ES_CHECK(apply_profiles(project));
@@ -183,35 +205,19 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
     return document.make_error("the stack has no services");
   for (const Value& volume : document["volumes"].children)
     ES_CHECK(check_section(volume, "volumes", project.warnings));
-  std::vector<StackObject> services;
+  Stack stack;
   for (const Value& service : document["services"].children) {
-    const std::string name = project.name + "_" + service.key;
-    ES_CHECK(check_service_name(service, name));
-    ES_TRY(Json spec, ServiceBuilder(project, service).build());
-    services.push_back({"service", name, service.diagnostic(""), std::move(spec)});
+    ES_CHECK(check_service_name(service, project.name + "_" + service.key));
+    ES_TRY(stack.services.emplace_back(), ServiceBuilder(project, service).build());
   }
-  pull_steps_with_their_services(project, services);
-  ES_CHECK(apply_start_order(services));
-  ES_CHECK(apply_compose_defaults(project, services));
-  std::vector<StackObject> objects;
-  ES_CHECK(add_networks(project, services, objects));
-  add_volumes(project, services, objects);
-  for (const std::string kind : {"secret", "config"}) {
-    for (const Value& file : document[kind + "s"].children) {
-      ES_CHECK(check_section(file, kind + "s", project.warnings));
-      // Only a build may need it, or a service whose profile is off.
-      if (kind == "secret" && !is_used(services, "Secrets", "/SecretName", project.name_of(file)))
-        continue;
-      // Another stack may use a config, so one is left out only if this stack cannot provide it.
-      if (kind == "config" && !is_used(services, "Configs", "/ConfigName", project.name_of(file)) &&
-          (is_external(file) || (file["file"] && !os::exists(project.absolute(file["file"].text)))))
-        continue;
-      ES_TRY(Json spec, file_spec(project, file));
-      objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});
-    }
-  }
-  for (StackObject& service : services) objects.push_back(std::move(service));
-  return objects;
+  pull_steps_with_their_services(project, stack.services);
+  ES_CHECK(apply_start_order(stack.services));
+  ES_CHECK(apply_compose_defaults(project, stack.services));
+  ES_CHECK(add_networks(project, stack));
+  add_volumes(project, stack);
+  ES_CHECK(add_files(project, FileKind::kSecret, stack));
+  ES_CHECK(add_files(project, FileKind::kConfig, stack));
+  return stack;
 }
 
 }  // namespace es::client::compose

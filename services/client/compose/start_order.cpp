@@ -6,18 +6,16 @@
 #include "core/model/dependency.h"
 #include "core/model/task_settings.h"
 #include "services/client/compose/keys.h"
-#include "services/client/console/document.h"
 
 namespace es::client::compose {
 
 namespace {
 
 // Compose restarts nothing by default, but Swarm restarts even a task that has exited with 0.
-void make_run_once(Json& spec) {
-  const Json& mode = value_at(spec, "/Mode");
-  if (mode.contains("ReplicatedJob") || mode.contains("GlobalJob")) return;
-  if (text_at(spec, "/TaskTemplate/RestartPolicy/Condition") != "none")
-    spec["TaskTemplate"]["RestartPolicy"]["Condition"] = "on-failure";
+void make_run_once(ServiceSpec& spec) {
+  if (spec.mode.replicated_job || spec.mode.global_job) return;
+  RestartCondition& condition = spec.task.own().restart.condition;
+  if (condition != RestartCondition::kNone) condition = RestartCondition::kOnFailure;
 }
 
 }  // namespace
@@ -43,29 +41,24 @@ Status ServiceBuilder::read_dependency(const Value& value, const char* flag) {
              value);
 }
 
-Status apply_start_order(std::vector<StackObject>& services) {
+Status apply_start_order(std::vector<StackService>& services) {
   const auto find = [&](const std::string& name) {
-    return std::ranges::find(services, name, &StackObject::name);
+    return std::ranges::find(services, name, &StackService::name);
   };
   DependencyGraph graph;
-  for (const StackObject& one : services) {
-    const Json& labels = value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels");
-    Labels read;
-    for (const char* name : {kDependsOnLabel, kNetworkModeLabel})
-      read[name] = text_of(json::member(labels, name));
-    graph[one.name] = dependencies_of(read);
-  }
+  for (const StackService& one : services)
+    graph[one.name()] = dependencies_of(one.container().labels);
   std::vector<std::string> order;
-  for (const StackObject& one : services) {
-    if (const Status added = append_in_start_order(graph, one.name, order); !added.ok())
+  for (const StackService& one : services) {
+    if (const Status added = append_in_start_order(graph, one.name(), order); !added.ok())
       return invalid(one.location + added.error().message);
-    for (const Dependency& dependency : graph[one.name]) {
+    for (const Dependency& dependency : graph[one.name()]) {
       const auto other = find(dependency.service);
       if (dependency.condition == DependencyCondition::kCompleted && other != services.end())
         make_run_once(other->spec);
     }
   }
-  std::vector<StackObject> sorted;
+  std::vector<StackService> sorted;
   for (const std::string& name : order) sorted.push_back(*find(name));
   services = std::move(sorted);
   return {};

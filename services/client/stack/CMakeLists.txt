@@ -1,1 +1,1 @@
-es_module(stack DEPS model json images config schema console engine spec progress compose linux)
+es_module(stack DEPS model json images config specs schema console engine spec progress compose linux)

@@ -11,7 +11,6 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/client/console/document.h"
 #include "services/client/engine/signing_key.h"
 #include "services/client/stack/file_image.h"
 #include "services/client/stack/git_files.h"
@@ -35,14 +34,14 @@ struct BindSource {
 };
 using BindSources = std::map<std::string, BindSource>;  // by absolute path
 
-BindSources find_bind_sources(const std::vector<compose::StackObject>& objects) {
+BindSources find_bind_sources(const Stack& stack) {
   BindSources sources;
-  for (const compose::StackObject& one : objects) {
-    for (const Json& mount : value_at(one.spec, "/TaskTemplate/ContainerSpec/Mounts")) {
-      if (!mount.contains(compose::kRelativeMember)) continue;
-      BindSource& source = sources[text_at(mount, "/Source")];
+  for (const StackService& one : stack.services) {
+    for (const Mount& mount : one.container().mounts) {
+      if (!one.is_relative(mount)) continue;
+      BindSource& source = sources[mount.source];
       if (source.mount_count++ == 0) source.location = one.location;
-      source.is_written = source.is_written || !flag_at(mount, "/ReadOnly");
+      source.is_written = source.is_written || !mount.read_only;
     }
   }
   // A directory comes before all that is in it. A reader must see what a writer writes there.
@@ -133,9 +132,10 @@ std::string path_below(const std::string& directory, const std::string& path) {
   return path.starts_with(directory + "/") ? path.substr(directory.size()) : "";
 }
 
-void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
-                      const BindOptions& options) {
-  const BindSources sources = find_bind_sources(objects);
+std::vector<BoundPath> read_bind_sources(compose::Project& project, const Stack& stack,
+                                         const BindOptions& options) {
+  const BindSources sources = find_bind_sources(stack);
+  std::vector<BoundPath> paths;
   for (const auto& [path, source] : sources) {
     const std::string name = path_from(project.directory, path);
     BoundPath bound{name, source.location, {}};
@@ -162,8 +162,9 @@ void add_bind_sources(compose::Project& project, std::vector<compose::StackObjec
     out.is_forced = options.is_forced;
     if (const Status checked = check_for_secrets(bound, options, project.warnings); !checked.ok())
       out.error = checked.error().message;
-    objects.push_back(stack_object_of(bound));
+    paths.push_back(std::move(bound));
   }
+  return paths;
 }
 
 bool is_own_secret(const std::string& text, const BindOptions& options) {

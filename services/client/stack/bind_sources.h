@@ -1,7 +1,7 @@
 #pragma once
 // Reads the files and directories that a stack binds by a relative path
 // (docs/internals/design/releases.md#project-files). This needs no cluster, so a bundle can carry
-// the result. resolve_binds() completes it in a deploy.
+// the result. plan_deploy() completes it in a deploy.
 
 #include <string>
 #include <vector>
@@ -25,10 +25,10 @@ struct BindOptions {
   std::string signing_key = {};  // the text of one that may lack kSigningKeyMark
 };
 
-// Appends an object of kBindKind for each source of the mounts with compose::kRelativeMember. A
-// source with one of our own keys gets an Error. Adds to the warnings of the project.
-void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
-                      const BindOptions& options);
+// Returns the source of each relative mount of the stack. A source with one of our own keys gets an
+// error. Adds to the warnings of the project.
+std::vector<BoundPath> read_bind_sources(compose::Project& project, const Stack& stack,
+                                         const BindOptions& options);
 
 // Returns true for a key that signs bundles, and for the settings of a card that grant membership.
 bool is_own_secret(const std::string& text, const BindOptions& options);

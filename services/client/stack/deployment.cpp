@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 
-#include <span>
 #include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
@@ -12,10 +12,15 @@
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
+#include "services/client/engine/archive_upload.h"
+#include "services/client/engine/archives.h"
+#include "services/client/engine/loaded_images.h"
 #include "services/client/engine/registry_auth.h"
 #include "services/client/progress/interrupt_scope.h"
 #include "services/client/stack/bind_sources.h"
-#include "services/client/stack/relative_binds.h"
+#include "services/client/stack/deploy_plan.h"
+#include "services/client/stack/fact_reader.h"
+#include "services/client/stack/file_image.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/write.h"
 
@@ -23,58 +28,92 @@ namespace es::client {
 
 namespace {
 
-using compose::StackObject;
-
-// These two count base64. A larger file is sent only if the cluster lacks it, and the files of one
-// request must leave room for its services below http::kMaxBodyBytes.
-constexpr size_t kMaxUnaskedFileBytes = 2 << 10;
-constexpr size_t kMaxFileBytesPerRequest = 2 << 20;
+// A larger file is sent only if the cluster lacks it. In base 64, the files of one request must leave
+// room for its services below http::kMaxBodyBytes.
+constexpr size_t kMaxUnaskedFileBytes = 1536;
+constexpr size_t kMaxFileBytesPerRequest = 1536 << 10;
 
 // Returns the request with digests in the place of the large contents, apart from the missing ones that fit.
 schema::ReleaseRequest with_digests(schema::ReleaseRequest request,
                                     const std::vector<std::string>& missing) {
   size_t bytes = 0;
-  for (auto& [stack, objects] : request.stacks) {
-    for (StackObject& one : objects) {
-      const std::string data = text_at(one.spec, "/Data");
-      if (data.size() <= kMaxUnaskedFileBytes) continue;
-      const bool is_missing = std::ranges::count(missing, one.kind + " " + one.name) > 0;
+  for (auto& [name, stack] : request.stacks) {
+    for (StackFile& one : stack.files) {
+      if (!one.spec || one.spec->data.size() <= kMaxUnaskedFileBytes) continue;
+      std::string& data = one.spec->data;
+      const bool is_missing = std::ranges::contains(missing, file_title(one.kind, one.name));
       if (is_missing && (bytes == 0 || bytes + data.size() <= kMaxFileBytesPerRequest)) {
         bytes += data.size();
         continue;
       }
       request.is_partial = request.is_partial || is_missing;
-      one.spec.erase("Data");
-      one.spec["Digest"] = layers::digest_of(from_base64(data).value_or(""));
+      one.digest = layers::digest_of(std::exchange(data, {}));
     }
   }
   return request;
 }
 
+// Returns the digest of the path's image. A dry run has no endpoint, and gets a digest that no image has.
+Result<std::string> load_file_image(const Console& console, EngineClient& engine,
+                                    const std::string& endpoint, const BoundPath& path) {
+  const std::string& image = path.content.image;
+  ES_TRY(auto loaded, list_loaded_images(engine, {image}));
+  if (loaded.empty() && endpoint.empty()) return layers::digest_of(image);
+  if (loaded.empty() && !path.content.sealed) {
+    console.out(one_line("Sending " + path.name) + "\n");
+    ES_TRY(const auto archive, open_file_image(path.content));
+    ES_TRY(const http::Response response, upload_archive(endpoint, *archive, load_request(true)));
+    ES_CHECK(print_load_response(console, response.body, true));
+    ES_TRY(loaded, list_loaded_images(engine, {image}));
+  }
+  if (loaded.empty()) return not_found("its image " + image + " is gone; try again");
+  return loaded[0].digest;
+}
+
+// No image is sent for a deploy that is refused.
+Result<DeployPlan> prepare_stack(const Console& console, EngineClient& engine,
+                                 const std::string& endpoint, const WantedStack& wanted) {
+  ES_TRY(DeployFacts facts, read_facts(engine, wanted.name, !wanted.project.paths.empty()));
+  facts.now = console.now();
+  ES_TRY(DeployPlan plan, plan_deploy(wanted, facts));
+  while (!plan.questions.empty()) {
+    ES_CHECK(answer_questions(engine, plan.questions, facts));
+    ES_TRY(plan, plan_deploy(wanted, facts));
+  }
+  for (const std::string& line : plan.lines) console.out(one_line(line) + "\n");
+  for (const std::string& text : plan.warnings) console.warn("WARNING: " + one_line(text) + "\n");
+  if (plan.uploads.empty()) return plan;
+  for (const BoundPath& path : plan.uploads) {
+    const Result<std::string> digest = load_file_image(console, engine, endpoint, path);
+    if (!digest.ok()) return prefixed(path.location + path.name + ": ", digest.error());
+    facts.file_images[path.content.image] = *digest;
+  }
+  return plan_deploy(wanted, facts);
+}
+
 }  // namespace
 
-Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
-                                                    compose::Project& project,
-                                                    const BindOptions& options) {
-  auto objects = compose::plan_stack(project);
-  if (objects.ok()) add_bind_sources(project, *objects, options);
-  for (const StackObject& one : objects.ok() ? std::span(*objects) : std::span<StackObject>()) {
-    if (one.kind == "config" &&
-        is_own_secret(from_base64(text_at(one.spec, "/Data")).value_or(""), options))
+Result<ProjectStack> plan_with_warnings(const Console& console, compose::Project& project,
+                                        const BindOptions& options) {
+  Result<Stack> stack = compose::plan_stack(project);
+  std::vector<BoundPath> paths;
+  if (stack.ok()) paths = read_bind_sources(project, *stack, options);
+  for (const std::string& warning : project.warnings) console.warn(one_line(warning) + "\n");
+  if (!stack.ok()) return stack.error();
+  for (const StackFile& one : stack->files) {
+    if (one.kind == FileKind::kConfig && one.spec && is_own_secret(one.spec->data, options))
       return invalid(
           one.location +
           "it has a secret key of edgeswarm, and a config is not secret; remove it from the stack");
   }
-  for (const std::string& warning : project.warnings) console.warn(one_line(warning) + "\n");
-  return objects;
+  return ProjectStack{std::move(*stack), std::move(paths)};
 }
 
-Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
+Labels logins_for(const Console& console, const Stack& stack) {
   Labels logins;
   Labels by_registry;  // a credential helper may ask the user at each call
-  for (const StackObject& one : objects) {
-    const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
-    if (image.empty()) continue;
+  for (const StackService& one : stack.services) {
+    const std::string& image = one.container().image;
     const std::string registry = images::RemoteName::parse(image).value_or({}).registry;
     if (!by_registry.contains(registry)) by_registry[registry] = registry_auth_for(console, image);
     logins[std::string(cut_at(image, '@').first)] = by_registry[registry];
@@ -114,12 +153,21 @@ Result<schema::ReleaseResponse> post_release(const Console& console, EngineClien
 }
 
 Result<Submission> submit_release(const Console& console, EngineClient& engine,
-                                  const std::string& endpoint, schema::ReleaseRequest request,
-                                  bool is_forced) {
+                                  const std::string& endpoint, Deploy deploy) {
+  schema::ReleaseRequest& request = deploy.request;
   std::vector<Merge> merges;
-  for (auto& [stack, objects] : request.stacks)
-    ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, request,
-                           is_forced, objects, merges));
+  for (auto& [name, stack] : request.stacks) {
+    const WantedStack wanted{name,
+                             {std::move(stack), std::move(deploy.paths[name])},
+                             deploy.is_forced,
+                             request.origin.bundle.has_value(),
+                             request.prunes,
+                             request.spared};
+    ES_TRY(DeployPlan plan,
+           prepare_stack(console, engine, request.is_dry_run ? "" : endpoint, wanted));
+    stack = std::move(plan.stack);
+    std::ranges::move(plan.merges, std::back_inserter(merges));
+  }
   for (std::vector<std::string> missing;;) {
     ES_TRY(schema::ReleaseResponse response,
            post_release(console, engine, "/edgeswarm/v1/releases",

@@ -2,21 +2,25 @@
 // Asks the cluster for a release. The leader carries it out
 // (docs/internals/design/releases.md#deploys).
 
+#include <map>
+#include <string>
+#include <vector>
+
 #include "services/client/compose/stack.h"
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/client/stack/merge_preview.h"
+#include "services/shared/schema/stack.h"
 
 namespace es::client {
 
-// Returns the result of compose::plan_stack() and add_bind_sources(), and prints the project's warnings.
-Result<std::vector<compose::StackObject>> plan_with_warnings(const Console& console,
-                                                             compose::Project& project,
-                                                             const BindOptions& options = {});
+// Returns the result of compose::plan_stack() and read_bind_sources(), and prints the project's warnings.
+Result<ProjectStack> plan_with_warnings(const Console& console, compose::Project& project,
+                                        const BindOptions& options = {});
 
-// Returns this user's logins for the images of `objects`, as in ReleaseRequest::logins.
-Labels logins_for(const Console& console, const std::vector<compose::StackObject>& objects);
+// Returns this user's logins for the images of the stack, as in ReleaseRequest::logins.
+Labels logins_for(const Console& console, const Stack& stack);
 
 // Returns a new request ID, the user of this process, and the git commit of `directory`, if that is
 // not empty and has one.
@@ -32,12 +36,16 @@ struct Submission {
   std::vector<Merge> merges;
 };
 
-// Resolves the relative bind mounts of the stacks, submits them, and prints what changes.
-// `endpoint` is where the images of large bind sources are loaded. See BindOptions::is_forced. Errors:
-// those of resolve_binds() and post_release().
+struct Deploy {
+  schema::ReleaseRequest request;  // Its stacks still have their relative bind mounts.
+  std::map<std::string, std::vector<BoundPath>> paths = {};  // by stack
+  bool is_forced = false;                                    // See BindOptions.
+};
+
+// Has plan_deploy() decide for each stack, submits the stacks, and prints what changes. `endpoint` is
+// where the images of large bind sources are loaded. Errors: those of plan_deploy() and post_release().
 Result<Submission> submit_release(const Console& console, EngineClient& engine,
-                                  const std::string& endpoint, schema::ReleaseRequest request,
-                                  bool is_forced);
+                                  const std::string& endpoint, Deploy deploy);
 
 inline std::string stack_path(const std::string& stack) {
   return "/edgeswarm/v1/stacks/" + path_escape(stack);

@@ -65,23 +65,20 @@ struct WantedImage {
 };
 
 Result<std::vector<WantedImage>> wanted_images(const compose::Project& project,
-                                               const std::vector<compose::StackObject>& objects,
+                                               const std::vector<StackService>& services,
                                                ShipOptions options, const Words& platforms) {
   std::vector<WantedImage> images;
   std::set<std::string> seen;  // a service may use what another one builds
   for (const bool takes_built : {true, false}) {
-    for (const compose::StackObject& one : objects) {
-      if (one.kind != "service" || one.spec.contains(compose::kBuiltImagesMember) != takes_built)
-        continue;
-      ES_TRY(const std::string name,
-             images::familiar_reference(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image")));
+    for (const StackService& one : services) {
+      if (one.built_images.has_value() != takes_built) continue;
+      ES_TRY(const std::string name, images::familiar_reference(one.container().image));
       if (!seen.insert(name).second || !(takes_built ? options.builds : options.sends_images))
         continue;
       const compose::Value& service = compose::definition_of(project, one);
       WantedImage wanted{{}, one.location, {}, compose::platforms_of_service(service)};
       if (wanted.platforms.empty()) wanted.platforms = platforms;
-      if (const auto only =
-              options.platforms.find(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image"));
+      if (const auto only = options.platforms.find(one.container().image);
           only != options.platforms.end())
         wanted.platforms = {platform_text(platform_named(only->second))};
       if (takes_built) {
@@ -228,10 +225,10 @@ class LocalEngine {
 }  // namespace
 
 Result<std::vector<SavedImage>> save_images(const Console& console, const compose::Project& project,
-                                            const std::vector<compose::StackObject>& objects,
+                                            const std::vector<StackService>& services,
                                             ShipOptions options,
                                             const std::vector<std::string>& platforms) {
-  ES_TRY(const auto images, wanted_images(project, objects, options, platforms));
+  ES_TRY(const auto images, wanted_images(project, services, options, platforms));
   LocalEngine local(console, {});
   ES_CHECK(local.supply(images));
   return std::move(local.archives);
@@ -239,10 +236,10 @@ Result<std::vector<SavedImage>> save_images(const Console& console, const compos
 
 Result<Labels> ship_images(const Console& console, const std::string& endpoint,
                            const compose::Project& project,
-                           const std::vector<compose::StackObject>& objects, ShipOptions options) {
+                           const std::vector<StackService>& services, ShipOptions options) {
   EngineClient engine(endpoint);
   ES_TRY(const Words platforms, platforms_of_nodes(engine));
-  ES_TRY(const auto images, wanted_images(project, objects, options, platforms));
+  ES_TRY(const auto images, wanted_images(project, services, options, platforms));
   Words names;
   for (const WantedImage& one : images)
     names.insert(names.end(), one.names.begin(), one.names.end());

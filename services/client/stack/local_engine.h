@@ -26,7 +26,7 @@ struct SavedImage {
 // engine's output goes to standard error. Errors: kNotFound without an engine; kInvalid for a key of
 // `build` that is not supported; kPrecondition if the engine fails.
 Result<std::vector<SavedImage>> save_images(const Console& console, const compose::Project& project,
-                                            const std::vector<compose::StackObject>& objects,
+                                            const std::vector<StackService>& services,
                                             ShipOptions options,
                                             const std::vector<std::string>& platforms);
 
@@ -34,6 +34,6 @@ Result<std::vector<SavedImage>> save_images(const Console& console, const compos
 // loads them on the manager at `endpoint`. Returns their digests by name. Errors: also those of the daemon.
 Result<Labels> ship_images(const Console& console, const std::string& endpoint,
                            const compose::Project& project,
-                           const std::vector<compose::StackObject>& objects, ShipOptions options);
+                           const std::vector<StackService>& services, ShipOptions options);
 
 }  // namespace es::client

@@ -3,8 +3,8 @@
 #include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "services/client/console/document.h"
+#include "services/client/stack/bind_mounts.h"
 #include "services/client/stack/git_files.h"
-#include "services/client/stack/relative_binds.h"
 #include "services/shared/json/response.h"
 #include "services/shared/schema/stack.h"
 
@@ -67,20 +67,20 @@ bool has_project_data(EngineClient& engine, const std::string& stack,
                       : copy.state != CopyState::kExempt;
 }
 
-Result<std::optional<MergeChoices>> describe_merge(const Console& console, EngineClient& engine,
-                                                   Merge& merge) {
+std::vector<CopyFacts> preview_merge(EngineClient& engine, const Merge& merge) {
   std::vector<CopyFacts> facts;
   facts.reserve(merge.copies.size());
   for (const schema::VolumeOverview& copy : merge.copies)
     facts.push_back(gather_facts(engine, merge.question, copy));
-  ES_TRY(MergeDecision decision, decide_merge(merge.question, facts));
-  if (!std::exchange(merge.is_described, true)) {
-    for (const std::string& line : decision.lines) console.out("  " + one_line(line) + "\n");
-  }
+  return facts;
+}
+
+Status recheck_merge(const Console& console, EngineClient& engine, const Merge& merge) {
+  ES_TRY(const MergeDecision decision, decide_merge(merge.question, preview_merge(engine, merge)));
   for (const std::string& text : decision.warnings) {
-    if (merge.warnings.insert(text).second) console.warn("WARNING: " + one_line(text) + "\n");
+    if (!merge.warnings.contains(text)) console.warn("WARNING: " + one_line(text) + "\n");
   }
-  return std::move(decision.choices);
+  return {};
 }
 
 }  // namespace es::client

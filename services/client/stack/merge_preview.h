@@ -2,14 +2,12 @@
 // Asks the nodes what a deploy does to the volume of a relative bind mount
 // (docs/internals/design/releases.md#project-files).
 
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"
-#include "services/client/stack/merge_decision.h"
+#include "services/client/stack/deploy_facts.h"
 #include "services/shared/schema/volume_copy.h"
 
 namespace es::client {
@@ -19,19 +17,12 @@ namespace es::client {
 Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engine,
                                                              const std::string& prefix);
 
-// A source whose content a deploy changes in its volume.
-struct Merge {
-  MergeQuestion question;
-  std::vector<schema::VolumeOverview> copies;
-  bool is_described = false;
-  std::set<std::string> warnings = {};  // those that were printed
-};
+// Returns the facts for decide_merge(), one for each copy.
+std::vector<CopyFacts> preview_merge(EngineClient& engine, const Merge& merge);
 
-// Gathers the facts for decide_merge(), prints its decision, and returns the choices for the node. The
-// node merges only after the old task has closed its files, so call this again after the release. It
-// then prints only the new warnings. Errors: those of decide_merge().
-Result<std::optional<MergeChoices>> describe_merge(const Console& console, EngineClient& engine,
-                                                   Merge& merge);
+// The node merges only after the old task has closed its files. So this decides again after the release,
+// and prints the new warnings. Errors: those of decide_merge().
+Status recheck_merge(const Console& console, EngineClient& engine, const Merge& merge);
 
 // Returns true if the copy is that of a bound path of the stack, and a container may have written to it.
 bool has_project_data(EngineClient& engine, const std::string& stack,

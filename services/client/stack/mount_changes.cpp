@@ -1,14 +1,15 @@
 #include "services/client/stack/mount_changes.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 #include "core/model/host_path.h"
 #include "core/model/mount.h"
 #include "core/model/stack.h"
 #include "core/model/task_volumes.h"
-#include "services/client/console/document.h"
-#include "services/client/stack/merge_preview.h"
 
 namespace es::client {
 
@@ -16,21 +17,15 @@ namespace {
 
 using MountKind = DataMount::Kind;
 
-DataMount data_mount_of(const Json& mount) {
-  DataMount out{MountKind::kVolume, text_at(mount, "/Source"),
-                normalized_path(text_at(mount, "/Target")), flag_at(mount, "/ReadOnly")};
-  Volume volume;
-  for (const auto& [key, value] : value_at(mount, "/VolumeOptions/Labels").items())
-    volume.labels[key] = text_of(value);
-  for (const auto& [key, value] : value_at(mount, "/VolumeOptions/DriverConfig/Options").items())
-    volume.options[key] = text_of(value);
-  const std::string type = text_at(mount, "/Type");
-  if (type == "tmpfs" || volume.is_tmpfs() ||
+DataMount data_mount_of(const Mount& mount) {
+  DataMount out{MountKind::kVolume, mount.source, normalized_path(mount.target), mount.read_only};
+  const Volume volume{mount.source, mount.volume.labels, mount.volume.driver.options};
+  if (mount.type == MountType::kTmpfs || volume.is_tmpfs() ||
       label_value(volume.labels, kDisposableLabel) == "true") {
     out.kind = MountKind::kScratch;
-  } else if (type != "volume" || !volume.options.empty()) {
+  } else if (!mount.is_volume() || !volume.options.empty()) {
     out.kind = MountKind::kOutside;
-    if (type == "volume") out.source = volume.option("device");
+    if (mount.is_volume()) out.source = volume.option("device");
     if (out.source.starts_with('/')) out.source = normalized_path(out.source);
   } else if (out.source.empty()) {
     out.kind = MountKind::kAnonymous;
@@ -38,10 +33,9 @@ DataMount data_mount_of(const Json& mount) {
   return out;
 }
 
-std::vector<DataMount> data_mounts_of(const Json& spec) {
+std::vector<DataMount> data_mounts_of(const ContainerSpec& container) {
   std::vector<DataMount> mounts;
-  for (const Json& mount : value_at(spec, "/TaskTemplate/ContainerSpec/Mounts"))
-    mounts.push_back(data_mount_of(mount));
+  std::ranges::transform(container.mounts, std::back_inserter(mounts), data_mount_of);
   return mounts;
 }
 
@@ -80,35 +74,37 @@ std::string name_of_data(const DataMount& mount, const std::string& stack, Servi
   return kept_volume(task, mount.target);
 }
 
-Result<std::vector<schema::VolumeOverview>> copies_named(EngineClient& engine,
-                                                         const std::string& name) {
-  if (name.empty()) return std::vector<schema::VolumeOverview>();
-  ES_TRY(auto copies, copies_with_data(engine, name));
-  std::erase_if(copies, [&](const auto& one) { return one.name != name; });
-  return copies;
+// Returns null if the facts lack the answer, and then asks for it.
+const std::vector<DataCopy>* copies_of(const DataMount& mount, const std::string& name,
+                                       const DeployFacts& facts, DeployQuestions& questions) {
+  static const std::vector<DataCopy> kNone;
+  if (name.empty()) return &kNone;
+  if (const auto found = facts.data.find(name); found != facts.data.end()) return &found->second;
+  questions.data[name] = mount.kind == MountKind::kVolume;
+  return nullptr;
 }
 
-bool has_data(EngineClient& engine, const DataMount& mount, const schema::VolumeOverview& copy) {
-  if (mount.kind != MountKind::kVolume) return copy.state == CopyState::kBound;
-  return copy.has_options ? copy.state == CopyState::kBound : may_be_written(engine, copy);
+bool has_data(const DataMount& mount, const DataCopy& one) {
+  return mount.kind == MountKind::kVolume && !one.copy.has_options
+             ? one.may_be_written
+             : one.copy.state == CopyState::kBound;
 }
 
 // A mount that the user deletes leaves no empty volume in its place, unless the image asks for one. An
-// image that this manager cannot inspect may do that.
-bool may_get_volume(EngineClient& engine, const Json& deployed, const Json& wanted,
-                    const DataMount& mount) {
+// image that this manager cannot inspect may do that. The new image may not be pulled or loaded yet, so
+// the deployed one stands in for it.
+bool may_get_volume(const DataMount& mount, const std::vector<std::string>& images,
+                    const DeployFacts& facts, DeployQuestions& questions) {
   if (mount.is_declared) return true;
-  const auto inspect = [&](const Json& spec) {
-    return engine.get("/images/" + path_escape(text_at(spec, "/TaskTemplate/ContainerSpec/Image")) +
-                      "/json");
-  };
-  Result<Json> image = inspect(wanted);
-  if (!image.ok()) image = inspect(deployed);  // The new one may not be pulled or loaded yet.
-  if (!image.ok()) return true;
-  for (const auto& [path, options] : value_at(*image, "/Config/Volumes").items()) {
-    if (normalized_path(path) == mount.target) return true;
+  for (const std::string& image : images) {
+    const auto found = facts.image_volumes.find(image);
+    if (found == facts.image_volumes.end()) {
+      questions.image_volumes.insert(image);
+      return false;
+    }
+    if (const auto& paths = found->second) return paths->contains(mount.target);
   }
-  return false;
+  return true;
 }
 
 // `from` and `to` are the names of the data, and `node` has the former.
@@ -116,21 +112,24 @@ std::string how_to_take_along(const MountChange& change, const std::string& from
                               const std::string& to, const std::string& node,
                               const std::string& stack) {
   const bool is_from_outside = change.before.kind == MountKind::kOutside;
-  std::string way_back = change.before.kind == MountKind::kAnonymous
-                             ? "to keep it, leave the new mount out"
-                             : "to keep it, mount " +
-                                   std::string(is_from_outside ? from : "the old source") +
-                                   " again";
-  const std::string stop = ", or run `edgeswarm stack stop " + stack + "`, and then ";
-  const std::string import = " | edgeswarm volume import --node " + node + " " + to + " -`";
+  std::string way_back =
+      change.before.kind == MountKind::kAnonymous
+          ? "to keep it, leave the new mount out"
+          : fmt::format("to keep it, mount {} again", is_from_outside ? from : "the old source");
+  const std::string stop =
+      fmt::format("{}, or run `edgeswarm stack stop {}`, and then", way_back, stack);
   if (change.after.kind == MountKind::kVolume && !is_from_outside)
-    return way_back + stop + "`edgeswarm volume export " + from + " -" + import;
+    return fmt::format("{} `edgeswarm volume export {} - | edgeswarm volume import --node {} {} -`",
+                       stop, from, node, to);
   if (change.after.kind == MountKind::kVolume && from.starts_with('/') && !node.empty())
-    return way_back + stop + "as root on " + node + " `tar -cC " + from + " ." + import;
+    return fmt::format(
+        "{0} as root on {1} `tar -cC {2} . | edgeswarm volume import --node {1} {3} -`", stop, node,
+        from, to);
   if (change.after.kind == MountKind::kOutside && to.starts_with('/'))
-    return way_back + stop + "as root on the board `mkdir -p " + to +
-           " && edgeswarm volume export " + from + " - | tar -x --numeric-owner -C " + to +
-           "`, and deploy with --force";
+    return fmt::format(
+        "{0} as root on the board `mkdir -p {1} && edgeswarm volume export {2} - | tar -x "
+        "--numeric-owner -C {1}`, and deploy with --force",
+        stop, to, from);
   return way_back;
 }
 
@@ -150,31 +149,37 @@ std::vector<MountChange> find_mount_changes(const std::vector<DataMount>& before
   return changes;
 }
 
-Status check_keeps_data(EngineClient& engine, const std::string& stack,
-                        const DeployedService& deployed, const schema::StackObject& wanted) {
+Status check_keeps_data(const std::string& stack, const StackService& wanted,
+                        const DeployFacts& facts, DeployQuestions& questions) {
+  const auto deployed = facts.services.find(wanted.name());
+  if (deployed == facts.services.end()) return {};
+  const ContainerSpec& before = deployed->second.spec.task->container;
   for (const MountChange& change :
-       find_mount_changes(data_mounts_of(deployed.spec), data_mounts_of(wanted.spec))) {
-    if (!may_get_volume(engine, deployed.spec, wanted.spec, change.after)) continue;
-    const std::string from = name_of_data(change.before, stack, deployed.id);
-    const std::string to = name_of_data(change.after, stack, deployed.id);
-    ES_TRY(const auto old_copies, copies_named(engine, from));
+       find_mount_changes(data_mounts_of(before), data_mounts_of(wanted.container()))) {
+    if (!may_get_volume(change.after, {wanted.container().image, before.image}, facts, questions))
+      continue;
+    const std::string from = name_of_data(change.before, stack, deployed->second.id);
+    const std::string to = name_of_data(change.after, stack, deployed->second.id);
+    const std::vector<DataCopy>* const old_copies =
+        copies_of(change.before, from, facts, questions);
+    if (old_copies == nullptr) continue;
     const auto data = std::ranges::find_if(
-        old_copies, [&](const auto& copy) { return has_data(engine, change.before, copy); });
+        *old_copies, [&](const DataCopy& one) { return has_data(change.before, one); });
     // The cluster does not know the directories of each service, so a new volume hides one in any case.
     const bool hides_directory =
         change.before.kind == MountKind::kOutside && change.after.kind == MountKind::kVolume;
-    if (data == old_copies.end() && !hides_directory) continue;
+    if (data == old_copies->end() && !hides_directory) continue;
     // The user has made the new volume for this purpose, or the service goes back to its earlier data.
-    ES_TRY(const auto new_copies, copies_named(engine, to));
-    if (std::ranges::any_of(new_copies, [&](const schema::VolumeOverview& copy) {
-          return copy.state == CopyState::kUnbound || has_data(engine, change.after, copy);
+    const std::vector<DataCopy>* const new_copies = copies_of(change.after, to, facts, questions);
+    if (new_copies == nullptr || std::ranges::any_of(*new_copies, [&](const DataCopy& one) {
+          return one.copy.state == CopyState::kUnbound || has_data(change.after, one);
         }))
       continue;
-    const std::string node = data == old_copies.end() ? "" : data->node;
-    return precondition(wanted.location + wanted.name +
-                        " would start without the data that it has at " + change.before.target +
-                        "; " + how_to_take_along(change, from, to, node, stack) +
-                        "; to start without it, add --force");
+    const std::string node = data == old_copies->end() ? "" : data->copy.node;
+    return precondition(fmt::format(
+        "{}{} would start without the data that it has at {}; {}; to start without it, add --force",
+        wanted.location, wanted.name(), change.before.target,
+        how_to_take_along(change, from, to, node, stack)));
   }
   return {};
 }

@@ -6,9 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "core/base/id.h"
-#include "services/client/engine/engine_client.h"
-#include "services/shared/schema/stack.h"
+#include "core/model/stack_definition.h"
+#include "services/client/stack/deploy_facts.h"
 
 namespace es::client {
 
@@ -38,14 +37,9 @@ struct MountChange {
 std::vector<MountChange> find_mount_changes(const std::vector<DataMount>& before,
                                             const std::vector<DataMount>& after);
 
-struct DeployedService {
-  ServiceId id;
-  json::Json spec;
-};
-
-// `wanted` is a service whose relative bind mounts are resolved. Errors: kPrecondition if it would
-// start without its data; those of the daemon.
-Status check_keeps_data(EngineClient& engine, const std::string& stack,
-                        const DeployedService& deployed, const schema::StackObject& wanted);
+// `wanted` is a service whose relative bind mounts are replaced. The result is void if this adds to
+// `questions`. Errors: kPrecondition if the service would start without its data.
+Status check_keeps_data(const std::string& stack, const StackService& wanted,
+                        const DeployFacts& facts, DeployQuestions& questions);
 
 }  // namespace es::client

@@ -25,12 +25,10 @@ Status check_same_name(EngineClient& engine, const std::string& stack, const std
 }
 
 Status check_common_service(EngineClient& engine, const std::string& stack,
-                            const std::vector<compose::StackObject>& objects) {
+                            const std::vector<StackService>& services) {
   ES_TRY(const StackObjects deployed, objects_in_stack(engine, "service", stack));
-  const auto is_deployed = [&](const compose::StackObject& one) {
-    return one.kind == "service" && deployed.contains(one.name);
-  };
-  if (deployed.empty() || std::ranges::any_of(objects, is_deployed)) return {};
+  const auto is_deployed = [&](const StackService& one) { return deployed.contains(one.name()); };
+  if (deployed.empty() || std::ranges::any_of(services, is_deployed)) return {};
   return precondition("stack " + stack +
                       " has the name of this directory, but none of its services; give this "
                       "project its own `name:`, or add --force to deploy it as " +
@@ -40,8 +38,8 @@ Status check_common_service(EngineClient& engine, const std::string& stack,
 }  // namespace
 
 Status check_same_project(EngineClient& engine, const compose::Project& project,
-                          const std::vector<compose::StackObject>& objects) {
-  if (project.is_named_by_directory) return check_common_service(engine, project.name, objects);
+                          const std::vector<StackService>& services) {
+  if (project.is_named_by_directory) return check_common_service(engine, project.name, services);
   const std::string& name = project.document["name"].text;
   return name.empty() ? Status() : check_same_name(engine, project.name, name);
 }

@@ -9,11 +9,11 @@
 
 namespace es::client {
 
-// Call this before images are built, because those get their names from the stack. `objects` are
+// Call this before images are built, because those get their names from the stack. `services` are
 // those of `project`. Errors: kPrecondition, which says how to insist, if the stack was last deployed
 // from files with another key `name`, or if it has its name only from the directory and no service in
 // common with the files; those of the daemon.
 Status check_same_project(EngineClient& engine, const compose::Project& project,
-                          const std::vector<compose::StackObject>& objects);
+                          const std::vector<StackService>& services);
 
 }  // namespace es::client

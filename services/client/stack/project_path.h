@@ -10,14 +10,10 @@
 
 #include "core/base/fields.h"
 #include "core/model/config_archive.h"
+#include "core/model/stack_definition.h"
 #include "platform/linux/layers/file_list.h"
-#include "services/shared/schema/stack.h"
 
 namespace es::client {
-
-// The kind of a StackObject whose specification is a ProjectPath. Its name is the path from the
-// project's directory, such as "./conf".
-constexpr const char* kBindKind = "bind";
 
 // The first two are read-only. A bundle must name the use, so no value is the default.
 enum class PathUse : uint8_t { kUnset, kFile, kDirectory, kVolume, kFileVolume };
@@ -88,7 +84,7 @@ struct ProjectPath {
 
 struct BoundPath {
   std::string name;      // "./conf"
-  std::string location;  // This is the prefix for messages, as in StackObject.
+  std::string location;  // This is the prefix for messages.
   ProjectPath content;
 
   // "./conf/a" for "/a", and "./conf" for the only file of a path that is a file.
@@ -97,8 +93,10 @@ struct BoundPath {
   }
 };
 
-// Returns the objects of kBindKind, in their order. Errors: kInvalid if a member has another type.
-Result<std::vector<BoundPath>> bound_paths_of(const std::vector<schema::StackObject>& objects);
-schema::StackObject stack_object_of(const BoundPath& bound);
+// A stack before a deploy has replaced its relative bind mounts.
+struct ProjectStack {
+  Stack stack;
+  std::vector<BoundPath> paths = {};  // They are sorted by their absolute paths.
+};
 
 }  // namespace es::client

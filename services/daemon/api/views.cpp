@@ -5,9 +5,9 @@
 #include "core/orchestrator/crash_loop.h"
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/lookup.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

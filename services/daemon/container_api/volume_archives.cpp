@@ -105,7 +105,7 @@ Result<Transfer> plan_transfer(const CallPtr& call, bool is_import, bool takes_p
   }
   if (node != self.node.to_string()) {
     ES_CHECK(api::check_manager(self));
-    ES_TRY(const auto found, api::find_node(*call->cluster.tables(), node));
+    ES_TRY(const auto found, state::find_node(*call->cluster.tables(), node));
     if (found->id != self.node)
       return Transfer{transfer.volume, found->id, found->description.hostname};
   }

@@ -63,7 +63,7 @@ Result<SnapshotPlan> read_snapshot_request(const api::Call& call) {
 // are checked against hashes from when they were written, which the owner's are not.
 Status choose_snapshot_source(const api::Call& call, SnapshotPlan& plan) {
   const state::Draft draft(*call.cluster.tables());
-  ES_TRY(const auto owner, api::find_node(draft.base(), std::string(call.query("node"))));
+  ES_TRY(const auto owner, state::find_node(draft.base(), std::string(call.query("node"))));
   MirrorIds mirrors;
   std::set<std::pair<NodeId, std::string>> mirror_groups;
   for (const std::string& name : plan.volumes) {

@@ -25,6 +25,16 @@ es::distribution::FetchRequest fetch_request_of(const ports::PullRequest& reques
   return by_name;
 }
 
+// An archive may have other manifests than its registry, but an image keeps its configuration.
+LoadedOrigin origin_of_loaded(registry::Repository& repository, const ports::RegistryEntry& entry,
+                              const ports::PullRequest& request) {
+  const auto newest = images::describe_image(repository, entry.digest, request.platform);
+  if (!newest.ok()) return LoadedOrigin::kUnknown;
+  if (entry.digest == request.loaded_id || newest->planned.image.id == request.loaded_id)
+    return LoadedOrigin::kCurrent;
+  return repository.has_image(request.loaded_id) ? LoadedOrigin::kEarlier : LoadedOrigin::kUnknown;
+}
+
 }  // namespace
 
 ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
@@ -238,6 +248,7 @@ void ImageDistribution::resolve(ports::PullRequest request, Done<ports::Registry
         });
         ES_TRY(ports::RegistryEntry entry, repository.resolve());
         ES_TRY(entry.platforms, images::list_platforms(repository, entry.digest));
+        if (!request.loaded_id.empty()) entry.loaded = origin_of_loaded(repository, entry, request);
         return entry;
       },
       std::move(done));

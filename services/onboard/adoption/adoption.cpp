@@ -13,7 +13,6 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/local_program.h"
 #include "services/client/console/document.h"
-#include "services/client/spec/flag.h"
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
 #include "services/onboard/adoption/network_adoption.h"
@@ -65,11 +64,9 @@ class Adoption {
                     .value_or(data_dir)) == data_dir)
       return precondition(
           "`docker info` does not reach Docker's own daemon; start that, and unset DOCKER_HOST");
-    std::vector<compose::StackObject>& objects = request.stacks[project_.name];
-    for (compose::StackObject& one : objects) {
-      if (one.kind == "volume") ES_CHECK(add_named_volume(one));
-      if (one.kind == "service") ES_CHECK(add_service(one));
-    }
+    Stack& stack = request.stacks[project_.name];
+    for (const StackVolume& one : stack.volumes) ES_CHECK(add_named_volume(one));
+    for (StackService& one : stack.services) ES_CHECK(add_service(one));
     const DiskSpace card = os::disk_space(data_dir), disk = os::disk_space(data_dir + "/volumes");
     const bool is_one_disk = disk.total_bytes == 0 || disk.total_bytes == card.total_bytes;
     Status fits = os::check_room(card, image_bytes_ + (is_one_disk ? volume_bytes_ : 0),
@@ -81,7 +78,7 @@ class Adoption {
                       fits.error());
     // This check is the last one, because its remedy changes Docker's networks.
     EngineClient engine(endpoint_);
-    ES_CHECK(check_docker_networks(console_, engine, project_, objects, containers_));
+    ES_CHECK(check_docker_networks(console_, engine, project_, stack.networks, containers_));
     if (!request.is_dry_run) {
       ES_TRY(Labels pins,
              ship_images(console_, endpoint_, project_, with_images_, {false, true, platforms_}));
@@ -91,8 +88,7 @@ class Adoption {
       console_.out(one_line((request.is_dry_run ? "Would copy " : "Copying ") + source +
                             " to volume " + name) +
                    "\n");
-      std::erase_if(objects,
-                    [&](const auto& one) { return one.kind == "volume" && one.name == name; });
+      std::erase_if(stack.volumes, [&](const StackVolume& one) { return one.name == name; });
       if (request.is_dry_run) continue;
       ES_CHECK(copy(name, source));
       created[name] = name;
@@ -105,76 +101,70 @@ class Adoption {
 
  private:
   // The containers know the name of a project that was started with -p.
-  Status add_named_volume(const compose::StackObject& one) {
-    Json names =
-        one.spec.is_null() ? Json::array({one.name}) : json::member(one.spec, "DockerNames");
-    if (!containers_.empty() && !one.spec.is_null() && one.name.starts_with(project_.name + "_"))
+  Status add_named_volume(const StackVolume& one) {
+    std::vector<std::string> names = one.is_external ? std::vector{one.name} : one.docker_names;
+    if (!containers_.empty() && !one.is_external && one.name.starts_with(project_.name + "_"))
       names.insert(names.begin(), compose_label(containers_[0], "project") +
                                       one.name.substr(project_.name.size()));
-    for (const Json& name : names) {
-      const Json volume = docker_inspect("volume", text_of(name));
+    for (const std::string& name : names) {
+      const Json volume = docker_inspect("volume", name);
       if (volume.is_null()) continue;
       // Another stack may have brought an external volume, and may have written to it since.
-      if (one.spec.is_null() && exists(one.name)) return {};
+      if (one.is_external && exists(one.name)) return {};
       if (text_at(volume, "/Driver") != "local" || !value_at(volume, "/Options").empty())
         return precondition(
             one.location +
             "Docker's volume has a driver or options; create it with `edgeswarm volume create " +
             one.name + "` and the same options");
-      if (!os::output_of_program({"docker", "ps", "-q", "--filter", "volume=" + text_of(name)})
+      if (!os::output_of_program({"docker", "ps", "-q", "--filter", "volume=" + name})
                .value_or("?")
                .empty())
         return precondition(one.location +
                             "a running container of Docker uses it; stop that first");
       return add_volume(one.name, text_at(volume, "/Mountpoint"));
     }
-    if (one.spec.is_null() || exists(one.name)) return {};
+    if (one.is_external || exists(one.name)) return {};
     return precondition(one.location + "Docker has no volume " + one.name +
                         "; give the stack the name of the Compose project, or to start empty, run "
                         "`edgeswarm volume create " +
                         one.name + "`");
   }
 
-  Status add_service(compose::StackObject& one) {
-    Json images = json::member(one.spec, schema::kBuiltImagesMember);
-    images.push_back(container(one.spec)["Image"]);
-    for (const Json& name : images) {
+  Status add_service(StackService& one) {
+    std::vector<std::string> images = one.built_images.value_or(std::vector<std::string>());
+    images.push_back(one.container().image);
+    for (const std::string& name : images) {
       // `docker save` would lose a digest, so the nodes pull such an image.
-      const Json image = text_of(name).find('@') == std::string::npos
-                             ? docker_inspect("image", text_of(name))
-                             : Json();
+      const Json image = name.contains('@') ? Json() : docker_inspect("image", name);
       if (image.is_null()) continue;
-      Json& spec = with_images_.emplace_back(one).spec;
-      spec.erase(schema::kBuiltImagesMember);
-      container(spec)["Image"] = name;
+      StackService& sent = with_images_.emplace_back(one);
+      sent.built_images.reset();
+      sent.own_container().image = name;
       if (platforms_
-              .emplace(text_of(name), "linux/" + text_at(image, "/Architecture") + "/" +
-                                          text_at(image, "/Variant"))
+              .emplace(name, "linux/" + text_at(image, "/Architecture") + "/" +
+                                 text_at(image, "/Variant"))
               .second)
         image_bytes_ += static_cast<uint64_t>(number_at(image, "/Size"));
       break;
     }
     for (const Json& old : containers_) {
-      if (project_.name + "_" + compose_label(old, "service") != one.name ||
+      if (project_.name + "_" + compose_label(old, "service") != one.name() ||
           compose_label(old, "container-number") != "1")
         continue;
       for (const Json& mount : value_at(old, "/Mounts")) {
-        const auto has_source = [&](const Json& own) {
-          return normalized_path(text_at(own, "/Source")) ==
-                 normalized_path(text_at(mount, "/Source"));
+        const auto has_source = [&](const Mount& own) {
+          return normalized_path(own.source) == normalized_path(text_at(mount, "/Source"));
         };
         if (text_at(mount, "/Type") == "bind" && flag_at(mount, "/RW") &&
-            std::ranges::none_of(json::member(container(one.spec), "Mounts"), has_source))
+            std::ranges::none_of(one.container().mounts, has_source))
           return precondition(one.location + "under Docker it binds " + text_at(mount, "/Source") +
                               ", but not with these files and variables; name all files with -c, "
                               "and write out ~ and what sudo does not pass on");
         const std::string id = text_at(mount, "/Name");
         if (id.size() != 64 || id.find('_') != id.npos) continue;  // it is no anonymous volume
-        const std::string name = one.name + kAdoptedVolumeInfix + id.substr(0, 8);
+        const std::string name = one.name() + kAdoptedVolumeInfix + id.substr(0, 8);
         ES_CHECK(add_volume(name, text_at(mount, "/Source")));
-        mount_adopted_volume(
-            {{"Type", "volume"}, {"Source", name}, {"Target", text_at(mount, "/Destination")}},
-            one.spec);
+        mount_adopted_volume({MountType::kVolume, name, text_at(mount, "/Destination")}, one);
       }
     }
     return {};
@@ -223,9 +213,9 @@ class Adoption {
   const compose::Project& project_;
   const std::vector<Json> containers_;
   const os::Cancellation never_;
-  Labels volumes_;                                 // Docker's directories, by the new name
-  std::vector<compose::StackObject> with_images_;  // the services whose image Docker has
-  Labels platforms_;                               // by image
+  Labels volumes_;                         // Docker's directories, by the new name
+  std::vector<StackService> with_images_;  // the services whose image Docker has
+  Labels platforms_;                       // by image
   uint64_t image_bytes_ = 0;
   uint64_t volume_bytes_ = 0;
   uint64_t file_count_ = 0;

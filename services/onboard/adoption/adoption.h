@@ -5,6 +5,7 @@
 #include "services/client/compose/stack.h"
 #include "services/client/console/console.h"
 #include "services/client/stack/stack_objects.h"
+#include "services/shared/schema/stack.h"
 
 namespace es::client {
 

@@ -44,19 +44,15 @@ bool is_attached_to(const Json& container, const std::string& network) {
 // Only such a network of Docker keeps its subnet from edgeswarm.
 bool has_host_route(const Json& network) { return text_at(network, "/Driver") == "bridge"; }
 
-bool subnets_overlap(const std::string& first, const std::string& second) {
-  if (const auto prefix = parse_ipv6_range(first)) return prefix == parse_ipv6_range(second);
-  const auto one = parse_subnet(first), other = parse_subnet(second);
-  return one && other && one->overlaps(*other);
-}
-
 // Returns a subnet of the network `wanted` that overlaps with one of `held`; empty if there is none.
-std::string contested_subnet(const Json& wanted, const Json& held) {
-  for (const Json& one : value_at(wanted, "/IPAM/Config")) {
-    for (const Json& other : value_at(held, "/IPAM/Config")) {
-      if (subnets_overlap(text_at(one, "/Subnet"), text_at(other, "/Subnet")))
-        return text_at(one, "/Subnet");
-    }
+std::string contested_subnet(const NetworkSpec& wanted, const Json& held) {
+  for (const Json& range : value_at(held, "/IPAM/Config")) {
+    const std::string text = text_at(range, "/Subnet");
+    if (const auto other = parse_subnet(text);
+        other && wanted.subnet && wanted.subnet->overlaps(*other))
+      return wanted.subnet->to_string();
+    if (wanted.ipv6_prefix != 0 && parse_ipv6_range(text) == wanted.ipv6_prefix)
+      return ipv6_range_text(wanted.ipv6_prefix);
   }
   return {};
 }
@@ -74,12 +70,10 @@ bool has_static_address_in(const compose::Project& project, const std::string& n
 
 // Returns the names of the project's networks under Docker. The containers know those of a project
 // that was started with -p, and the files those of a project without containers.
-std::set<std::string> networks_under_docker(const std::vector<compose::StackObject>& objects,
+std::set<std::string> networks_under_docker(const std::vector<StackNetwork>& wanted,
                                             const std::vector<Json>& containers) {
   std::set<std::string> names;
-  for (const compose::StackObject& one : objects) {
-    if (one.kind == "network") names.insert(one.name);
-  }
+  for (const StackNetwork& one : wanted) names.insert(one.name);
   for (const Json& one : containers) {
     for (const auto& [name, endpoint] : value_at(one, "/NetworkSettings/Networks").items())
       names.insert(name);
@@ -195,32 +189,31 @@ class NetworkRemedy {
 
 Status check_docker_networks(const Console& console, EngineClient& engine,
                              const compose::Project& project,
-                             const std::vector<compose::StackObject>& objects,
+                             const std::vector<StackNetwork>& wanted,
                              const std::vector<Json>& containers) {
   ES_TRY(const std::vector<Json> networks, docker_inspect_all("network", "-q"));
   ES_TRY(std::vector<Json> others, docker_inspect_all("container", "-aq"));
   for (const Json& own : containers)
     std::erase_if(others,
                   [&](const Json& one) { return text_at(one, "/Id") == text_at(own, "/Id"); });
-  const std::set<std::string> used = networks_under_docker(objects, containers);
+  const std::set<std::string> used = networks_under_docker(wanted, containers);
   warn_of_neighbours(console, used, containers, others);
 
   NetworkRemedy remedy(others);
-  for (const compose::StackObject& one : objects) {
-    if (one.kind != "network") continue;
+  for (const StackNetwork& one : wanted) {
     const Result<Json> existing = engine.get("/networks/" + path_escape(one.name));
     if (existing.ok()) continue;
     if (existing.error().code != Errc::kNotFound) return existing.error();
     for (const Json& network : networks) {
       const std::string name = text_at(network, "/Name"), driver = text_at(network, "/Driver");
-      if (one.spec.is_null() && name == one.name) {
+      if (!one.spec && name == one.name) {
         if (driver != "bridge" && driver != "overlay")
           return precondition(
               one.location + "Docker's network has the driver " + driver +
               ", which is not supported; to put a task on the LAN, use network_mode: host");
         remedy.create_external(network, has_static_address_in(project, name));
       }
-      const std::string subnet = contested_subnet(one.spec, network);
+      const std::string subnet = one.spec ? contested_subnet(*one.spec, network) : "";
       if (subnet.empty() || !has_host_route(network)) continue;
       const bool is_of_others =
           !used.contains(name) && std::ranges::any_of(others, [&](const Json& other) {

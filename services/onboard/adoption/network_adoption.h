@@ -7,13 +7,13 @@
 
 namespace es::client {
 
-// Warns of the running containers that share a network with the project. `objects` are those of the
+// Warns of the running containers that share a network with the project. `wanted` are those of the
 // stack, and `containers` the results of `docker inspect` for the project. Errors: kPrecondition,
 // with the commands that help, if Docker has a subnet or an external network that the stack needs;
 // those of the daemon.
 Status check_docker_networks(const Console& console, EngineClient& engine,
                              const compose::Project& project,
-                             const std::vector<compose::StackObject>& objects,
+                             const std::vector<StackNetwork>& wanted,
                              const std::vector<json::Json>& containers);
 
 }  // namespace es::client

@@ -13,6 +13,7 @@
 #include "services/client/bundles/least_version.h"
 #include "services/client/bundles/sealed_files.h"
 #include "services/client/bundles/sealed_parts.h"
+#include "services/client/bundles/stack_part.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archives.h"
 #include "services/client/engine/task_output.h"
@@ -97,7 +98,7 @@ Status Installer::run_stage(const updater::Install& step, updater::Outcome& out)
     case kLoadImages:
       return load_images();
     case kDeploy:
-      ES_CHECK(submit_release(console_, engine_, context_.options.endpoint, *release_, is_forced_));
+      ES_CHECK(submit_release(console_, engine_, context_.options.endpoint, *release_));
       return {};
     case kAwaitStacks:
       return await_stacks();
@@ -193,9 +194,10 @@ Result<bool> Installer::read_stacks() {
   const ReleaseBundle origin{manifest_.name, id_.sequence, id_.key_list,
                              manifest_.prunes && !is_first,
                              source_.kind() == updater::SourceKind::kServer};
-  schema::ReleaseRequest request;
+  Deploy deploy;
+  schema::ReleaseRequest& request = deploy.request;
   request.prunes = true;
-  request.resolve = schema::ResolveImage::kLoaded;
+  request.resolve = ResolveImage::kLoaded;
   for (const bundle::Part& part : file_->parts()) {
     if (part.kind != bundle::PartKind::kStack) continue;
     if (is_first) {
@@ -207,18 +209,20 @@ Result<bool> Installer::read_stacks() {
       }
     }
     ES_TRY(const std::string text, bundles::read_text_part(engine_, *file_, part));
-    ES_TRY(const Json list, json::parse(text));
-    ES_TRY(request.stacks[part.name], read_as<std::vector<compose::StackObject>>(list));
-    for (compose::StackObject& one : request.stacks[part.name])
-      one.location = one.kind + " " + one.name + ": ";
-    for (const auto& [image, login] : value_at(list, "/0/Logins").items())
-      request.logins[image] = text_of(login);
-    is_forced_ = is_forced_ || flag_at(list, "/0/Forced");
-    if (!list.empty())
-      request.origin = {id_.digest, text_at(list[0], "/User"), text_at(list[0], "/Commit"), origin};
+    ES_TRY(bundles::StackPart stored, bundles::parse_stack_part(text));
+    for (const StackService& one : stored.project.stack.services) {
+      for (const std::string& name : one.unknown_fields)
+        console_.warn(one_line(one.location + "the unknown field \"" + name + "\" is ignored") +
+                      "\n");
+    }
+    request.stacks[part.name] = std::move(stored.project.stack);
+    deploy.paths[part.name] = std::move(stored.project.paths);
+    for (const auto& [image, login] : stored.sender.logins) request.logins[image] = login;
+    deploy.is_forced = deploy.is_forced || stored.sender.is_forced;
+    request.origin = {id_.digest, stored.sender.user, stored.sender.commit, origin};
   }
   if (request.stacks.empty()) return false;
-  release_ = std::move(request);
+  release_ = std::move(deploy);
   return true;
 }
 
@@ -233,9 +237,9 @@ Status Installer::load_images() {
   if (release_) {
     // A bundle that the cluster would refuse loads no image, and creates no network or config.
     const Console silent{[](std::string_view) {}, [](std::string_view) {}, console_.now};
-    schema::ReleaseRequest dry_run = *release_;
-    dry_run.is_dry_run = true;
-    ES_CHECK(submit_release(silent, engine_, "", std::move(dry_run), is_forced_));
+    Deploy dry_run = *release_;
+    dry_run.request.is_dry_run = true;
+    ES_CHECK(submit_release(silent, engine_, "", std::move(dry_run)));
     ES_CHECK(bundles::load_sealed_files(console_, engine_, *file_, *release_));
   }
   ES_TRY(const Parts images, images_to_load(false));
@@ -247,7 +251,7 @@ Status Installer::load_images() {
   }
   if (!context_.node.is_manager()) return {};
   ES_TRY(Labels pins, name_images(engine_, loaded));
-  if (release_) release_->pins = std::move(pins);
+  if (release_) release_->request.pins = std::move(pins);
   return {};
 }
 

@@ -51,8 +51,7 @@ class Installer {
   const BundleId id_;
   std::optional<bundle::BundleFile> file_;
   os::FileHandle node_lock_;
-  std::optional<schema::ReleaseRequest> release_;  // from Stage::kReadStacks on
-  bool is_forced_ = false;                         // The bundle was made with --force.
+  std::optional<Deploy> release_;  // from Stage::kReadStacks on
 };
 
 }  // namespace es::client::channel

@@ -48,7 +48,9 @@ Status read_value(const Json& in, int64_t& value, const Path& at) {
 
 Status read_value(const Json& in, uint64_t& value, const Path& at) {
   if (!in.is_number_integer()) return at.error(Errc::kInvalid, "expected a whole number");
-  if (!in.is_number_unsigned()) return at.error(Errc::kInvalid, "the number must not be negative");
+  // A document that was built in memory may have a signed number that is not negative.
+  if (!in.is_number_unsigned() && in.get<int64_t>() < 0)
+    return at.error(Errc::kInvalid, "the number must not be negative");
   value = in.get<uint64_t>();
   return {};
 }

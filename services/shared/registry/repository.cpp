@@ -1,6 +1,7 @@
 #include "services/shared/registry/repository.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/base/backoff.h"
@@ -218,6 +219,16 @@ Result<ports::RegistryEntry> Repository::resolve() {
                               std::string(cut_at((*download)->header("Content-Type"), ';').first),
                               resolved_manifest_.size(),
                               {}};
+}
+
+// A server that answers each path with a page must not make a local build seem to be its own.
+bool Repository::has_image(const std::string& digest) {
+  return std::ranges::any_of(std::array{"/blobs/", "/manifests/"}, [&](const char* kind) {
+    const auto download = get(name_.path + kind + digest, 0);
+    return download.ok() &&
+           layers::digest_of(
+               layers::read_all(**download, images::kMaxDocumentBytes).value_or("")) == digest;
+  });
 }
 
 Result<std::string> Repository::document(const std::string& path) {

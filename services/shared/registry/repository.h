@@ -32,6 +32,10 @@ class Repository final : public images::ImageSource {
   // Errors: kNotFound (also if access is denied), kInvalid; those of WebClient.
   Result<ports::RegistryEntry> resolve();
 
+  // Returns true if the repository has this configuration or this manifest. Pre: resolve() has
+  // succeeded.
+  bool has_image(const std::string& digest);
+
   // Pre: resolve() has succeeded. These retry transient errors until about two minutes have passed
   // without progress.
   Result<std::string> manifest(const std::string& digest) override;

@@ -1,1 +1,1 @@
-es_module(schema DEPS json wire)
+es_module(schema DEPS json specs wire)

@@ -8,49 +8,13 @@
 #include "core/model/stack_release.h"
 #include "services/shared/json/json.h"
 #include "services/shared/schema/schema.h"
+#include "services/shared/specs/stack_form.h"
 
 namespace es::schema {
 
-constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as the file names it
-// The member of the specification of a service with the key `build`: the names that its image may
-// have, or none if the file names it.
-constexpr const char* kBuiltImagesMember = "BuiltImages";
-// The member that is true in the specification of a service with `pull_policy: always`.
-constexpr const char* kPullsAlwaysMember = "PullsAlways";
-// The member that is true in the specification of a service with data in a file with `spread: true`.
-constexpr const char* kSpreadsMember = "Spreads";
-
-// An object that a stack needs in the cluster.
-struct StackObject {
-  std::string kind;  // "network", "volume", "secret", "config" or "service"
-  std::string name;
-  std::string location;  // the prefix for messages: "compose.yaml:7: services.web: "
-  // As for Docker's route that creates the object; absent if it is external, and must exist. A secret
-  // or a config may have `Digest`, the SHA-256 of its content, in the place of `Data`. A volume has
-  // only `DockerNames`, the names that it may have under Docker Compose.
-  json::Json spec;
-
-  static constexpr auto kFields = field_list(
-      field(1, "Kind", &StackObject::kind), field(2, "Name", &StackObject::name),
-      field(3, "Location", &StackObject::location), field(4, "Spec", &StackObject::spec));
-};
-
-// When the name of an image is resolved to a digest.
-enum class ResolveImage : uint8_t {
-  kAlways,   // at each deploy
-  kChanged,  // if the image is loaded, or the stack has no digest for its name
-  kNever,    // but a service keeps the digest that it has
-  kLoaded,   // like `never`, but a new name gets the image that is loaded on this node
-};
-constexpr auto enum_names(ResolveImage) {
-  using enum ResolveImage;
-  return std::array{EnumName{kAlways, "always"}, EnumName{kChanged, "changed"},
-                    EnumName{kNever, "never"}, EnumName{kLoaded, "loaded"}};
-}
-
 // The body of POST /releases.
 struct ReleaseRequest {
-  std::map<std::string, std::vector<StackObject>> stacks;  // by name; the services come last
+  std::map<std::string, Stack> stacks;  // by name
   ReleaseOrigin origin;
   bool prunes = false;  // removes the services that a stack no longer has
   ResolveImage resolve = ResolveImage::kChanged;

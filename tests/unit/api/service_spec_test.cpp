@@ -1,10 +1,11 @@
 // Docker's JSON for services: what edgeswarm reads, writes and refuses.
 
+#include "services/shared/specs/service_spec.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/service_request.h"
-#include "services/daemon/api/documents/shapes.h"
+#include "services/shared/specs/shapes.h"
 #include "tests/unit/api/fake_cluster.h"
 
 namespace es::daemon::api {
@@ -35,7 +36,7 @@ constexpr const char* kFullSpec = R"({
 
 Result<ServiceSpec> read_json(const Json& document) {
   json::UnknownNames unknown;
-  return read_service_spec(document, unknown);
+  return specs::read_service_spec(document, unknown);
 }
 Result<ServiceSpec> read_text(const std::string& text) { return read_json(*json::parse(text)); }
 
@@ -136,7 +137,7 @@ TEST_CASE("names match in any case, exact ones first, and unknown names are repo
   CHECK(spec->mode.replicated->replicas == 3);
   CHECK(spec->labels == Labels{{"A", "2"}, {"a", "1"}});  // the keys of maps are case-sensitive
   json::UnknownNames unknown;
-  REQUIRE(read_service_spec(
+  REQUIRE(specs::read_service_spec(
               *json::parse(
                   R"({"Name":"x","version":7,"TaskTemplate":{"ContainerSpec":{"Imgae":"x"}}})"),
               unknown)
@@ -145,7 +146,7 @@ TEST_CASE("names match in any case, exact ones first, and unknown names are repo
   std::string many = "{";
   for (int i = 0; i < 100; ++i) many += "\"x" + std::to_string(i) + "\":1,";
   unknown.clear();
-  REQUIRE(read_service_spec(*json::parse(many + "\"Name\":\"x\"}"), unknown).ok());
+  REQUIRE(specs::read_service_spec(*json::parse(many + "\"Name\":\"x\"}"), unknown).ok());
   CHECK(unknown.size() == json::kMaxUnknownNames);
 }
 

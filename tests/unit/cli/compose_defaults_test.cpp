@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "services/client/compose/stack.h"
 #include "services/client/console/document.h"
+#include "services/shared/specs/stack_form.h"
 
 namespace es::client::compose {
 
@@ -14,6 +15,7 @@ struct PlannedWeb {
   std::string error;
   std::string notes;
   Json spec;  // of the service web
+  RestartPolicy restart = {};
 
   std::string label(const char* name) const {
     return text_of(json::member(value_at(spec, "/TaskTemplate/ContainerSpec/Labels"), name));
@@ -26,9 +28,12 @@ PlannedWeb plan_web(const std::string& keys, const std::string& top = "") {
   const Status added =
       project.add_file("services: {other: {image: a}, web: {image: a, " + keys + "}}\n" + top, "f");
   if (!added.ok()) return {added.error().message, {}, {}};
-  const auto objects = plan_stack(project);
-  if (!objects.ok()) return {objects.error().message, {}, {}};
-  return {{}, joined_with(project.notes, "\n"), objects->back().spec};
+  const auto stack = plan_stack(project);
+  if (!stack.ok()) return {stack.error().message, {}, {}};
+  return {{},
+          joined_with(project.notes, "\n"),
+          specs::objects_of(*stack).back().spec,
+          stack->services.back().spec.task->restart};
 }
 
 constexpr const char* kSwarmLine = "x-edgeswarm: {defaults: swarm}";
@@ -103,7 +108,7 @@ TEST_CASE("an explicit restart policy wins over Compose's default") {
         {"deploy: {restart_policy: {condition: on-failure}}", "on-failure"},
         {"deploy: {restart_policy: {condition: none}}", "none"}}) {
     CAPTURE(std::string(keys));
-    CHECK(text_at(plan_web(keys).spec, "/TaskTemplate/RestartPolicy/Condition") == condition);
+    CHECK(to_string(plan_web(keys).restart.condition) == condition);
   }
 }
 

@@ -13,6 +13,7 @@
 #include "services/client/compose/keys.h"
 #include "services/client/compose/stack.h"
 #include "services/client/console/document.h"
+#include "services/shared/specs/stack_form.h"
 
 namespace es::client::compose {
 
@@ -21,9 +22,9 @@ namespace {
 // The value at `pointer` in the last service, or the error.
 std::string last_service(Project& project, const std::string& text, const std::string& pointer) {
   if (const Status added = project.add_file(text, "f"); !added.ok()) return added.error().message;
-  const auto objects = plan_stack(project);
-  if (!objects.ok()) return objects.error().message;
-  return value_at(objects->back().spec, pointer.c_str()).dump();
+  const auto stack = plan_stack(project);
+  if (!stack.ok()) return stack.error().message;
+  return value_at(specs::objects_of(*stack).back().spec, pointer.c_str()).dump();
 }
 
 std::string translated(const std::string& keys, const std::string& pointer) {
@@ -120,7 +121,7 @@ TEST_CASE("keys become other settings of the task") {
            Case{"mem_reservation: 2k", "/Resources/Reservations/MemoryBytes", "2048"},
            Case{"cpus: 0.5", "/Resources/Limits/NanoCPUs", "500000000"},
            Case{"cpu_quota: 25000", "/Resources/Limits/NanoCPUs", "250000000"},
-           Case{"deploy: {restart_policy: {condition: always}}", "/RestartPolicy/Condition",
+           Case{"deploy: {restart_policy: {condition: always, delay: 1s}}", "/RestartPolicy/Condition",
                 R"("any")"},
            Case{"deploy: {restart_policy: {condition: 'no'}}", "/RestartPolicy/Condition",
                 R"("none")"},

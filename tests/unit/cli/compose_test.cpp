@@ -5,6 +5,7 @@
 
 #include "services/client/compose/stack.h"
 #include "services/client/console/document.h"
+#include "services/shared/specs/stack_form.h"
 
 namespace es::client::compose {
 
@@ -16,9 +17,11 @@ std::string planned(const std::vector<std::string>& files, const std::string& po
   for (const std::string& text : files) {
     if (const Status added = project.add_file(text, "f"); !added.ok()) return added.error().message;
   }
-  const auto objects = plan_stack(project);
-  if (!objects.ok()) return objects.error().message;
-  return value_at(objects->back().spec, ("/TaskTemplate/ContainerSpec" + pointer).c_str()).dump();
+  const auto stack = plan_stack(project);
+  if (!stack.ok()) return stack.error().message;
+  return value_at(specs::objects_of(*stack).back().spec,
+                  ("/TaskTemplate/ContainerSpec" + pointer).c_str())
+      .dump();
 }
 
 std::string web_with(const std::string& line) {
@@ -47,9 +50,9 @@ TEST_CASE("a job becomes a service with a job mode and a schedule") {
                         "    - {cron: '0 3 * * *', timezone: Europe/Berlin}\n",
                         "f")
               .ok());
-  const auto objects = plan_stack(project);
-  REQUIRE(objects.ok());
-  const Json& spec = objects->back().spec;
+  const auto stack = plan_stack(project);
+  REQUIRE(stack.ok());
+  const Json spec = specs::objects_of(*stack).back().spec;
   CHECK(value_at(spec, "/Mode").contains("ReplicatedJob"));
   CHECK(text_at(spec, "/Labels/edgeswarm.schedule") == "0 3 * * *");
   CHECK(text_at(spec, "/Labels/edgeswarm.schedule.timezone") == "Europe/Berlin");
@@ -63,9 +66,9 @@ TEST_CASE("a job extends a service or another job") {
                         " b: {extends: a, triggers: {manual: true}}\n c: {extends: b}\n",
                         "f")
               .ok());
-  const auto objects = plan_stack(project);
-  REQUIRE(objects.ok());
-  const Json& spec = objects->back().spec;
+  const auto stack = plan_stack(project);
+  REQUIRE(stack.ok());
+  const Json spec = specs::objects_of(*stack).back().spec;
   CHECK(text_at(spec, "/Name") == "s_c");
   CHECK(value_at(spec, "/TaskTemplate/ContainerSpec/Env").dump() == R"(["A=1"])");
   CHECK(text_at(spec, "/Labels/edgeswarm.schedule") == "manual");

@@ -11,6 +11,7 @@
 #include "services/daemon/api/filters.h"
 #include "services/shared/http/message.h"
 #include "services/shared/images/image_config.h"
+#include "services/shared/specs/service_spec.h"
 #include "tests/unit/growth/cost.h"
 
 namespace es::growth {
@@ -30,7 +31,7 @@ std::string word(size_t i) { return "\"W" + std::to_string(i) + "=x\""; }
 
 Result<ServiceSpec> read_service(const json::Json& body) {
   json::UnknownNames unknown;
-  return daemon::api::read_service_spec(body, unknown);
+  return specs::read_service_spec(body, unknown);
 }
 
 std::string service_with(const std::string& labels, const std::string& container) {

@@ -21,6 +21,7 @@
 #include "services/client/progress/wait.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/client/stack/deployment.h"
+#include "services/client/stack/fact_reader.h"
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
 #include "services/client/stack/project_check.h"
@@ -32,8 +33,6 @@
 namespace es::client::cli {
 
 namespace {
-
-using compose::StackObject;
 
 constexpr const char* kNoComposeFile =
     "missing compose file: there is no compose.yaml here; use -c FILE";
@@ -96,8 +95,9 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   const bool wants_place = options.is_in_place || options.adopts;
 
   EngineClient early(call.endpoint);  // it may be idle for too long during a build
-  const Result<Json> known = is_on_board ? deployed_specs(early, project.name) : Json::object();
-  const Json deployed = known.ok() ? *known : Json::object();
+  const Result<DeployedServices> known =
+      is_on_board ? deployed_services(early, project.name) : DeployedServices();
+  const DeployedServices deployed = known.ok() ? *known : DeployedServices();
   if (options.adopts && !deployed.empty())
     return precondition("stack " + project.name +
                         " exists; leave out --adopt, or run `edgeswarm stack rm " + project.name +
@@ -109,46 +109,47 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
         "a stack that runs in place has no copies to replace; leave out --replace-files");
 
   schema::ReleaseRequest request = options.request;
-  std::vector<StackObject>& objects = request.stacks[project.name];
-  ES_TRY(objects, plan_with_warnings(call.console, project, options.binds));
+  ES_TRY(ProjectStack planned, plan_with_warnings(call.console, project, options.binds));
+  Stack& stack = request.stacks[project.name] = std::move(planned.stack);
   if (!known.ok()) return known.error();  // after the faults of the files
   request.spared = project.inactive_services;
   if (!request.prunes) request.spared.clear();
-  if (!options.binds.is_forced) ES_CHECK(check_same_project(early, project, objects));
-  for (StackObject& one : objects) {
-    for (const Json& mount :
-         value_at(json::member(deployed, one.name.c_str()), "/TaskTemplate/ContainerSpec/Mounts")) {
-      if (one.kind == "service" &&
-          text_at(mount, "/Source").starts_with(one.name + kAdoptedVolumeInfix))
-        mount_adopted_volume(mount, one.spec);
+  if (!options.binds.is_forced) ES_CHECK(check_same_project(early, project, stack.services));
+  for (StackService& one : stack.services) {
+    if (!deployed.contains(one.name())) continue;
+    for (const Mount& mount : deployed.at(one.name()).spec.task->container.mounts) {
+      if (mount.source.starts_with(one.name() + kAdoptedVolumeInfix))
+        mount_adopted_volume(mount, one);
     }
   }
-  const auto binds_directory = [](const StackObject& one) {
-    return value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels").contains(kCreateHostPathsLabel);
+  const auto binds_directory = [](const StackService& one) {
+    return one.container().labels.contains(kCreateHostPathsLabel);
   };
   const bool shares_files = wants_place || (is_on_board && !request.is_dry_run &&
-                                            std::ranges::any_of(objects, binds_directory));
+                                            std::ranges::any_of(stack.services, binds_directory));
   if (shares_files && call.onboard != nullptr)
     ES_CHECK(call.onboard->check_compose_stopped(project));
-  if (is_on_board && objects.back().kind == kBindKind)
+  if (is_on_board && !planned.paths.empty())
     project.notes.emplace_back(
         "The stack gets copies of the relative paths; --in-place would bind them here");
   for (const std::string& note : project.notes) call.console.out(one_line(note) + "\n");
   request.origin = origin_of(project.directory);
   request.origin.project = project.document["name"].text;
-  if (options.with_registry_auth) request.logins = logins_for(call.console, objects);
+  if (options.with_registry_auth) request.logins = logins_for(call.console, stack);
   const bool ships = options.ship.builds || options.ship.sends_images;
   if (ships && request.is_dry_run) {
     call.console.err(
         "A dry run builds and sends no image, so it shows no change that a new one would make.\n");
   } else if (ships) {
-    ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, options.ship));
+    ES_TRY(request.pins,
+           ship_images(call.console, call.endpoint, project, stack.services, options.ship));
   }
   if (options.adopts && call.onboard == nullptr) return needs_board("--adopt");
   if (options.adopts)
     ES_CHECK(call.onboard->adopt_project(call.console, call.endpoint, project, request, adopted));
-  return submit_release(call.console, engine, call.endpoint, std::move(request),
-                        options.binds.is_forced);
+  return submit_release(
+      call.console, engine, call.endpoint,
+      {std::move(request), {{project.name, std::move(planned.paths)}}, options.binds.is_forced});
 }
 
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
@@ -221,7 +222,7 @@ Result<int> stack_deploy(Call& call) {
   if (resolve.empty()) resolve = pulls ? "always" : "changed";
   if (pulls && resolve != "always")
     return syntax.usage_error("--pull means --resolve-image always; use only one of them");
-  if (!from_string(resolve, request.resolve) || request.resolve == schema::ResolveImage::kLoaded)
+  if (!from_string(resolve, request.resolve) || request.resolve == ResolveImage::kLoaded)
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
   ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
@@ -249,8 +250,8 @@ Result<int> stack_deploy(Call& call) {
   wait.request_id = submitted->request_id;
   ES_CHECK(watch_release(call.console, engine, wait));
   // A container may have changed a file until it has stopped.
-  for (Merge& merge : submitted->merges) {
-    if (const auto merged = describe_merge(call.console, engine, merge); !merged.ok())
+  for (const Merge& merge : submitted->merges) {
+    if (const Status merged = recheck_merge(call.console, engine, merge); !merged.ok())
       return prefixed("the stack runs, but ", merged.error());
   }
   return kExitSuccess;

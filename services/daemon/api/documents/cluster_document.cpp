@@ -1,7 +1,7 @@
 #include <optional>
 
 #include "services/daemon/api/documents/documents.h"
-#include "services/daemon/api/documents/shapes.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

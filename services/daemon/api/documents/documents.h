@@ -43,9 +43,6 @@ std::vector<std::string> address_texts(const NetworkAddress& address, uint32_t p
 Json service_document(const Service& service);
 // Includes the defaults for all settings that the user did not set (?insertDefaults=1).
 Json service_document_with_defaults(Service service);
-// The default mode is replicated with one replica. Adds the names of unknown members to `unknown`.
-// Errors: kInvalid, kUnsupported.
-Result<ServiceSpec> read_service_spec(const Json& in, json::UnknownNames& unknown);
 
 Json task_document(const Task& task);
 

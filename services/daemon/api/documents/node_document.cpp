@@ -1,6 +1,6 @@
 #include "services/daemon/api/documents/documents.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/shared/json/lenient.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::json {
 

@@ -8,6 +8,7 @@
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/release_view.h"
 #include "core/orchestrator/updater.h"
+#include "core/planner/release_plan.h"
 #include "core/state/volume_bindings.h"
 #include "services/daemon/api/views.h"
 
@@ -39,7 +40,7 @@ void note_anonymous_data(const state::Draft& draft, const StackRelease& release,
   }
   std::erase_if(paths, [&](const std::string& path) { return known.contains(path); });
   if (paths.empty()) return;
-  line.notes.push_back(anonymous_data_note(service.spec.name, paths));
+  line.notes.push_back(planner::anonymous_data_note(service.spec.name, paths));
 }
 
 schema::ServiceLine service_line(const state::Draft& draft, const ReleaseView::Member& one,
@@ -238,15 +239,6 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
       stacks.back().kept = orchestrator::kept_services(draft, *release);
   }
   return stacks;
-}
-
-std::string anonymous_data_note(const std::string& service, const std::set<std::string>& paths) {
-  return "Service " + service + " has no named volume at " +
-         (paths.empty() ? "a VOLUME of its image"
-                        : joined_with({paths.begin(), paths.end()}, ", ")) +
-         "; what it writes there is data, ties it to its board, and is in backups; for a cache, "
-         "add `tmpfs: " +
-         (paths.empty() ? "PATH" : *paths.begin()) + "` to the service";
 }
 
 }  // namespace es::daemon::api

@@ -14,13 +14,13 @@
 #include "core/model/task_settings.h"
 #include "core/model/task_spec.h"
 #include "services/daemon/api/container_names.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/container_filters.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/json_fwd.h"
 #include "services/shared/json/time_text.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

@@ -4,7 +4,6 @@
 #include "core/model/volume.h"
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "services/daemon/api/access.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/metrics.h"
@@ -13,6 +12,7 @@
 #include "services/shared/schema/admission.h"
 #include "services/shared/schema/checks.h"
 #include "services/shared/schema/join.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

@@ -1,7 +1,5 @@
 // /networks
 
-#include "services/daemon/api/routes/networks.h"
-
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -14,13 +12,14 @@
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
+#include "core/planner/references.h"
 #include "services/daemon/api/container_names.h"
 #include "services/daemon/api/documents/documents.h"
-#include "services/daemon/api/documents/network_request.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/filters.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/routes.h"
+#include "services/shared/specs/network_spec.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 
@@ -33,10 +32,6 @@ struct Predefined {
 };
 constexpr std::array kPredefined{Predefined{kBridgeNetwork, "bridge"},
                                  Predefined{kHostNetwork, "host"}, Predefined{kNoNetwork, "null"}};
-
-bool is_predefined(std::string_view name) {
-  return std::ranges::count(kPredefined, name, &Predefined::name) > 0;
-}
 
 // What a list shows, and what filters compare.
 struct NetworkSummary {
@@ -152,11 +147,8 @@ Json network_document(const Network& network) {
   out["EnableIPv6"] = network.ipv6_prefix != 0;
   if (network.ipv6_prefix != 0)
     out["IPAM"]["Config"].push_back({{"Subnet", ipv6_range_text(network.ipv6_prefix)}});
-  for (const auto& [name, value] : network.spec.bridge_options) out["Options"][name] = value;
-  if (network.spec.mtu != 0) out["Options"][kMtuOption] = std::to_string(network.spec.mtu);
-  if (network.spec.encrypted) out["Options"][kEncryptedOption] = "";
+  out["Options"] = json::write(specs::network_options(network.spec));
   const DefaultEncryption by_default = network.spec.default_encryption;
-  if (by_default == DefaultEncryption::kDeclined) out["Options"][kEncryptedOption] = "false";
   out["Encryption"] = network.spec.encrypted                 ? "always"
                       : by_default == DefaultEncryption::kOn ? "where-possible"
                                                              : "off";
@@ -239,13 +231,13 @@ void inspect_network(const CallPtr& call) {
 void create_network(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
-  ES_REPLY_TRY(NetworkSpec spec, call, read_network_spec(body, unknown));
+  ES_REPLY_TRY(NetworkSpec spec, call, specs::read_network_spec(body, unknown));
   ES_REPLY_CHECK(call, orchestrator::validate(spec));
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
   const std::string dropped =
-      drop_default_encryption(call->cluster.tables()->feature_level(), spec);
+      planner::drop_default_encryption(call->cluster.tables()->feature_level(), spec);
   warning += (warning.empty() || dropped.empty() ? "" : "; ") + dropped;
   for (const auto& [name, value] : spec.bridge_options) {
     if (!warning.empty()) warning += "; ";
@@ -258,7 +250,7 @@ void create_network(const CallPtr& call) {
 }
 
 void remove_network(const CallPtr& call) {
-  if (const std::string& name = call->argument(0); is_predefined(name)) {
+  if (const std::string& name = call->argument(0); planner::is_predefined_network(name)) {
     return call->fail(
         {Errc::kUnauthorized, name + " is a pre-defined network and cannot be removed"});
   }
@@ -313,17 +305,6 @@ constexpr std::array kNetworkRoutes{
 };
 
 }  // namespace
-
-Status resolve_networks(const state::Draft& draft, ServiceSpec& spec) {
-  for (NetworkAttachmentConfig& one : spec.task.own().networks) {
-    if (is_predefined(one.target)) continue;
-    const state::Ref<Network> named = draft.network_by_name(one.target);
-    ES_TRY(const auto network,
-           named && !NetworkId::parse(one.target) ? named : find_network(draft.base(), one.target));
-    one.target = network->id.to_string();
-  }
-  return {};
-}
 
 std::span<const Route> network_routes() { return kNetworkRoutes; }
 

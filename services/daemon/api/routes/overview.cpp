@@ -15,7 +15,6 @@
 #include "core/state/tables.h"
 #include "services/daemon/api/documents/release_documents.h"
 #include "services/daemon/api/documents/service_summary.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/routes/routes.h"
@@ -24,6 +23,7 @@
 #include "services/shared/json/read.h"
 #include "services/shared/schema/board_loss.h"
 #include "services/shared/schema/bundle.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 namespace {

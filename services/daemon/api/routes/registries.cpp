@@ -6,10 +6,10 @@
 #include "core/base/text.h"
 #include "core/model/image_reference.h"
 #include "services/daemon/api/documents/documents.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/routes/loaded_images.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/images/reference.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 
@@ -171,7 +171,7 @@ void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin 
   const auto loaded = find_loaded_image(*call, image);
   if (!loaded.ok()) return done(loaded.error());
   if (*loaded) return done(**loaded);
-  ask_registry(call, image, std::move(login),
+  ask_registry(call, {image, std::move(login), call->host.board().platform},
                [call, image, done = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
                    const Result<ports::RegistryEntry>& entry) {
                  const auto local = entry.ok() ? std::nullopt : find_last_resort(*call, image);
@@ -179,15 +179,16 @@ void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin 
                });
 }
 
-void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin login,
+void ask_registry(const CallPtr& call, ports::PullRequest request,
                   Done<ports::RegistryEntry> done) {
   const auto finish = [once = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
                           const Result<ports::RegistryEntry>& entry) {
     if (*once) std::exchange(*once, nullptr)(entry);
   };
   if (call->storage.image_distribution() == nullptr) return finish(no_registries());
-  const Result<std::string> reference = images::familiar_reference(image);
+  const Result<std::string> reference = images::familiar_reference(request.reference);
   if (!reference.ok()) return finish(reference.error());
+  request.reference = *reference;
   ports::ImageDistribution& distribution = *call->storage.image_distribution();
   const auto give_up = [finish] { finish(Error{Errc::kTimeout, "the registry does not respond"}); };
   const std::shared_ptr<Subscription> deadline = call->system.after(kLookUpTimeout, give_up);
@@ -196,7 +197,7 @@ void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin l
                                                  before = distribution.response_count(*reference)] {
         if (distribution.response_count(reference) == before) give_up();
       });
-  distribution.resolve({*reference, std::move(login), call->host.board().platform},
+  distribution.resolve(std::move(request),
                        [finish, deadline, first_deadline](const auto& entry) { finish(entry); });
 }
 

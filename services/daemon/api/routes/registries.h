@@ -19,7 +19,6 @@ Result<RegistryLogin> decode_login(std::string text, const std::string& image);
 void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin login,
                    Done<ports::RegistryEntry> done);
 // The same, but only the registry counts.
-void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin login,
-                  Done<ports::RegistryEntry> done);
+void ask_registry(const CallPtr& call, ports::PullRequest request, Done<ports::RegistryEntry> done);
 
 }  // namespace es::daemon::api

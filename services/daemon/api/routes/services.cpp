@@ -7,20 +7,20 @@
 #include <string_view>
 
 #include "core/model/feature_level.h"
+#include "core/planner/references.h"
 #include "services/daemon/api/backends.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/service_request.h"
 #include "services/daemon/api/filters.h"
 #include "services/daemon/api/lookup.h"
-#include "services/daemon/api/routes/files.h"
 #include "services/daemon/api/routes/loaded_images.h"
-#include "services/daemon/api/routes/networks.h"
 #include "services/daemon/api/routes/registries.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/streams/list_response.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/lenient.h"
+#include "services/shared/specs/service_spec.h"
 
 namespace es::daemon::api {
 
@@ -108,25 +108,6 @@ bool awaits_pin(const Call& call, const ServiceSpec& spec) {
          call.cluster.tables()->feature_level() >= kSlotVersionLevel;
 }
 
-void create_service(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  json::UnknownNames unknown;
-  ES_REPLY_TRY(
-      ServiceSpec spec, call,
-      read_requested_spec(*call, state::Draft(*call->cluster.tables()), body, nullptr, unknown));
-  ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
-  if (spec.name.empty()) spec.name = make_service_name(*call);
-  // The leader validates it, too. This avoids sending an invalid command through the cluster.
-  ES_REPLY_CHECK(call, orchestrator::validate(spec));
-  auto warnings = warnings_of(*call, unknown, nullptr, spec);
-  const bool awaits = awaits_pin(*call, spec);
-  submit_then(call, orchestrator::CreateService{std::move(spec), awaits},
-              [call, warnings = std::move(warnings)](const CommandResult& result) {
-                call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}},
-                            201);
-              });
-}
-
 // Docker's clients do not know these settings of ports, and leave them out when they send a changed
 // specification back. A port that was open for some addresses only must not open for all.
 void keep_port_settings(const ServiceSpec& before, const Json& body, ServiceSpec& spec) {
@@ -145,6 +126,34 @@ void keep_port_settings(const ServiceSpec& before, const Json& body, ServiceSpec
     if (json::find_member((*sent)[i], "KeepSource") == nullptr)
       port.keeps_source = known->keeps_source;
   }
+}
+
+// Completes the specification as the cluster would store it. `existing` is null for a new service.
+Result<ServiceSpec> read_requested_spec(const Call& call, const Json& body, const Service* existing,
+                                        json::UnknownNames& unknown) {
+  ES_TRY(ServiceSpec spec, specs::read_service_spec(body, unknown));
+  complete_service_spec(call.storage.images(), existing != nullptr ? &existing->spec : nullptr,
+                        spec);
+  if (existing != nullptr) keep_port_settings(existing->spec, body, spec);
+  ES_CHECK(planner::resolve_references(state::Draft(*call.cluster.tables()), spec));
+  return spec;
+}
+
+void create_service(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  json::UnknownNames unknown;
+  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, nullptr, unknown));
+  ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
+  if (spec.name.empty()) spec.name = make_service_name(*call);
+  // The leader validates it, too. This avoids sending an invalid command through the cluster.
+  ES_REPLY_CHECK(call, orchestrator::validate(spec));
+  auto warnings = warnings_of(*call, unknown, nullptr, spec);
+  const bool awaits = awaits_pin(*call, spec);
+  submit_then(call, orchestrator::CreateService{std::move(spec), awaits},
+              [call, warnings = std::move(warnings)](const CommandResult& result) {
+                call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}},
+                            201);
+              });
 }
 
 // Clients never see the login, so a service keeps its own unless they send another one.
@@ -169,9 +178,7 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
-  ES_REPLY_TRY(ServiceSpec spec, call,
-               read_requested_spec(*call, state::Draft(*call->cluster.tables()), body,
-                                   service.get(), unknown));
+  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, service.get(), unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
   ES_REPLY_CHECK(call, rolls_back ? Status() : orchestrator::validate(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
@@ -197,18 +204,6 @@ constexpr std::array kServiceRoutes{
 };
 
 }  // namespace
-
-Result<ServiceSpec> read_requested_spec(const Call& call, const state::Draft& draft,
-                                        const Json& body, const Service* existing,
-                                        json::UnknownNames& unknown) {
-  ES_TRY(ServiceSpec spec, read_service_spec(body, unknown));
-  complete_service_spec(call.storage.images(), existing != nullptr ? &existing->spec : nullptr,
-                        spec);
-  if (existing != nullptr) keep_port_settings(existing->spec, body, spec);
-  resolve_files(draft, spec);
-  ES_CHECK(resolve_networks(draft, spec));
-  return spec;
-}
 
 std::span<const Route> service_routes() { return kServiceRoutes; }
 

@@ -2,13 +2,15 @@
 // one request, and then one stream, however many services it has.
 
 #include "core/base/amount.h"
+#include "core/planner/release_plan.h"
 #include "core/state/data_use.h"
 #include "services/daemon/api/access.h"
 #include "services/daemon/api/documents/release_documents.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lookup.h"
-#include "services/daemon/api/releases/release_plan.h"
+#include "services/daemon/api/releases/release_inputs.h"
 #include "services/daemon/api/routes/routes.h"
+#include "services/daemon/api/views.h"
 #include "services/shared/json/write.h"
 
 namespace es::daemon::api {
@@ -44,18 +46,21 @@ void submit_and_respond(const CallPtr& call, orchestrator::Command command,
 }
 
 // `is_prepared`: the networks, secrets and configs of the request have been stored.
-void carry_out(const CallPtr& call, const std::shared_ptr<ReleaseInputs>& inputs,
-               bool is_prepared) {
+void carry_out(const CallPtr& call, const std::shared_ptr<planner::ReleaseInputs>& inputs,
+               bool is_partial, bool is_prepared) {
   if (call->cluster.tables() == nullptr) return call->fail(check_manager({}).error());
-  ES_REPLY_TRY(ReleasePlan plan, call, plan_release(*call, *inputs));
-  schema::ReleaseResponse& response = plan.response;
-  if (inputs->request.is_dry_run) {
+  const state::Liveness liveness = liveness_of(call->cluster, inputs->readings);
+  ES_REPLY_TRY(planner::ReleasePlan plan, call,
+               planner::plan_release(
+                   {*call->cluster.tables(), liveness, call->system.now(), plan_tools()}, *inputs));
+  schema::ReleaseResponse response{{}, plan.lines, plan.warnings, plan.missing};
+  if (inputs->order.is_dry_run) {
     response.lines.insert(response.lines.begin(), plan.preparation_lines.begin(),
                           plan.preparation_lines.end());
     return call->reply(json::write(response));
   }
   if (!response.missing.empty()) {
-    if (!inputs->request.is_partial)
+    if (!is_partial)
       return call->reply(json::write(schema::ReleaseResponse{{}, {}, {}, response.missing}));
     const schema::ReleaseResponse rest{{}, plan.preparation_lines, {}, response.missing};
     return submit_in_turn(call, std::move(plan.preparations),
@@ -65,15 +70,17 @@ void carry_out(const CallPtr& call, const std::shared_ptr<ReleaseInputs>& inputs
   if (is_prepared)
     return call->fail(conflict(
         "another command has changed a secret, a config or a network of the stack; deploy again"));
-  std::ranges::move(plan.preparation_lines, std::back_inserter(inputs->response.lines));
+  std::ranges::move(plan.preparation_lines, std::back_inserter(inputs->lines));
   submit_in_turn(call, std::move(plan.preparations),
-                 [call, inputs] { carry_out(call, inputs, true); });
+                 [call, inputs, is_partial] { carry_out(call, inputs, is_partial, true); });
 }
 
 void create_release(const CallPtr& call) {
   ES_REPLY_TRY(auto request, call, call->body_as<schema::ReleaseRequest>());
-  gather_inputs(call, std::move(request),
-                [call](const auto& inputs) { carry_out(call, inputs, false); });
+  const bool is_partial = request.is_partial;
+  gather_inputs(call, std::move(request), [call, is_partial](const auto& inputs) {
+    carry_out(call, inputs, is_partial, false);
+  });
 }
 
 // The body is a ReleaseOrigin. ?release= is the number to return to.

@@ -8,10 +8,10 @@
 #include "core/orchestrator/commands/validate.h"
 #include "services/daemon/api/access.h"
 #include "services/daemon/api/documents/documents.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

@@ -12,11 +12,11 @@
 #include "core/model/label_registry.h"
 #include "core/state/data_use.h"
 #include "core/state/volume_bindings.h"
-#include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/filters.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/json/lenient.h"
+#include "services/shared/specs/shapes.h"
 
 namespace es::daemon::api {
 

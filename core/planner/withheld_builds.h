@@ -5,9 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "services/daemon/api/releases/release_inputs.h"
+#include "core/planner/release_inputs.h"
+#include "core/state/draft.h"
 
-namespace es::daemon::api {
+namespace es::planner {
 
 // Sets release.offered_builds, and gives their running images back to the services of `release` whose
 // build is withheld. Returns a line for the user about each of them. `draft` has the secrets and
@@ -15,4 +16,4 @@ namespace es::daemon::api {
 std::vector<std::string> withhold_builds(const state::Draft& draft, const ReleaseInputs& inputs,
                                          StackRelease& release);
 
-}  // namespace es::daemon::api
+}  // namespace es::planner

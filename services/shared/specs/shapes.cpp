@@ -1,4 +1,4 @@
-#include "services/daemon/api/documents/shapes.h"
+#include "services/shared/specs/shapes.h"
 
 #include <cmath>
 #include <utility>
@@ -9,22 +9,21 @@ namespace {
 constexpr double kMillion = 1e6;
 }  // namespace
 
-daemon::api::MountForm Shape<Mount>::to_form(const Mount& mount) {
-  daemon::api::MountForm form;
+specs::MountForm Shape<Mount>::to_form(const Mount& mount) {
+  specs::MountForm form;
   form.type = to_string(mount.type);
   form.source = mount.source;
   form.target = mount.target;
   form.read_only = mount.read_only;
   form.volume = mount.volume;
-  if (mount.propagation) form.bind = daemon::api::BindOptionsForm{mount.propagation};
+  if (mount.propagation) form.bind = specs::BindOptionsForm{mount.propagation};
   if (mount.tmpfs_size_bytes != 0 || mount.tmpfs_mode) {
-    form.tmpfs =
-        daemon::api::TmpfsOptionsForm{mount.tmpfs_size_bytes, mount.tmpfs_mode.value_or(0)};
+    form.tmpfs = specs::TmpfsOptionsForm{mount.tmpfs_size_bytes, mount.tmpfs_mode.value_or(0)};
   }
   return form;
 }
 
-Result<Mount> Shape<Mount>::from_form(daemon::api::MountForm form) {
+Result<Mount> Shape<Mount>::from_form(specs::MountForm form) {
   Mount mount;
   if (form.type == "npipe" || form.type == "cluster" || form.type == "image")
     return unsupported("mounts of type " + form.type +
@@ -49,17 +48,17 @@ Result<Mount> Shape<Mount>::from_form(daemon::api::MountForm form) {
   return mount;
 }
 
-daemon::api::ResourcesForm Shape<Resources>::to_form(const Resources& resources) {
-  daemon::api::ResourcesForm form{resources.cpu_nano, resources.memory_bytes, resources.pids, {}};
+specs::ResourcesForm Shape<Resources>::to_form(const Resources& resources) {
+  specs::ResourcesForm form{resources.cpu_nano, resources.memory_bytes, resources.pids, {}};
   for (const auto& [kind, value] : resources.generic) {
-    form.generic.push_back({daemon::api::DiscreteResourceForm{kind, value}});
+    form.generic.push_back({specs::DiscreteResourceForm{kind, value}});
   }
   return form;
 }
 
-Result<Resources> Shape<Resources>::from_form(const daemon::api::ResourcesForm& form) {
+Result<Resources> Shape<Resources>::from_form(const specs::ResourcesForm& form) {
   Resources resources{form.cpu_nano, form.memory_bytes, form.pids, {}};
-  for (const daemon::api::GenericResourceForm& one : form.generic) {
+  for (const specs::GenericResourceForm& one : form.generic) {
     if (!one.discrete || one.discrete->kind.empty())
       return invalid("a generic resource must have a kind and a value");
     if (!resources.generic.emplace(one.discrete->kind, one.discrete->value).second)
@@ -68,9 +67,9 @@ Result<Resources> Shape<Resources>::from_form(const daemon::api::ResourcesForm& 
   return resources;
 }
 
-daemon::api::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
+specs::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
     const ResourceRequirements& resources) {
-  daemon::api::ResourceRequirementsForm form;
+  specs::ResourceRequirementsForm form;
   if (resources.has_empty_limits || !(resources.limits == Resources{}))
     form.limits = resources.limits;
   if (resources.has_empty_reservations || !(resources.reservations == Resources{}))
@@ -79,7 +78,7 @@ daemon::api::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
 }
 
 Result<ResourceRequirements> Shape<ResourceRequirements>::from_form(
-    daemon::api::ResourceRequirementsForm form) {
+    specs::ResourceRequirementsForm form) {
   const bool has_empty_limits = form.limits == Resources{};
   const bool has_empty_reservations = form.reservations == Resources{};
   return ResourceRequirements{std::move(form.limits).value_or(Resources{}),
@@ -87,7 +86,7 @@ Result<ResourceRequirements> Shape<ResourceRequirements>::from_form(
                               has_empty_reservations};
 }
 
-daemon::api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
+specs::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
   return {config.parallelism,
           config.delay,
           config.failure_action,
@@ -96,7 +95,7 @@ daemon::api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& c
           config.order};
 }
 
-Result<UpdateConfig> Shape<UpdateConfig>::from_form(daemon::api::UpdateConfigForm form) {
+Result<UpdateConfig> Shape<UpdateConfig>::from_form(specs::UpdateConfigForm form) {
   if (!(form.max_failure_ratio >= 0 && form.max_failure_ratio <= 1))
     return invalid("MaxFailureRatio must be between 0 and 1");
   UpdateConfig config;

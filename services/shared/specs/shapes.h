@@ -13,7 +13,7 @@
 #include "services/shared/json/read.h"
 #include "services/shared/json/write.h"
 
-namespace es::daemon::api {
+namespace es::specs {
 
 using json::Json;
 
@@ -97,7 +97,7 @@ struct UpdateConfigForm {
                  field(6, "Order", &UpdateConfigForm::order));
 };
 
-}  // namespace es::daemon::api
+}  // namespace es::specs
 
 namespace es::json {
 
@@ -112,14 +112,14 @@ template <>
 inline constexpr auto kAlways<Version> = std::array{"Index"};
 
 template <>
-inline constexpr auto kRefused<daemon::api::BindOptionsForm> =
+inline constexpr auto kRefused<specs::BindOptionsForm> =
     std::array{Refused{"NonRecursive", "bind mounts are always recursive"},
                Refused{"CreateMountpoint", "the source of a bind mount must exist"},
                Refused{"ReadOnlyNonRecursive", "not supported yet"},
                Refused{"ReadOnlyForceRecursive", "not supported yet"}};
 
 template <>
-inline constexpr auto kRefused<daemon::api::TmpfsOptionsForm> =
+inline constexpr auto kRefused<specs::TmpfsOptionsForm> =
     std::array{Refused{"Options", "other tmpfs options are not supported yet"}};
 
 template <>
@@ -127,49 +127,49 @@ inline constexpr auto kRefused<VolumeOptions> = std::array{Refused{"Subpath", "n
 
 // Only for Docker Desktop
 template <>
-inline constexpr auto kIgnored<daemon::api::MountForm> = std::array{"Consistency"};
+inline constexpr auto kIgnored<specs::MountForm> = std::array{"Consistency"};
 template <>
-inline constexpr auto kRefused<daemon::api::MountForm> =
+inline constexpr auto kRefused<specs::MountForm> =
     std::array{Refused{"ImageOptions", "image mounts are not supported yet"},
                Refused{"ClusterOptions", "cluster volumes are not supported yet"}};
 
 template <>
 struct Shape<Mount> {
-  using Form = daemon::api::MountForm;
+  using Form = specs::MountForm;
   static Form to_form(const Mount& mount);
   static Result<Mount> from_form(Form form);
 };
 
 template <>
-inline constexpr auto kRefused<daemon::api::GenericResourceForm> = std::array{
+inline constexpr auto kRefused<specs::GenericResourceForm> = std::array{
     Refused{"NamedResourceSpec", "named generic resources are not supported yet; use a number"}};
 
 template <>
 struct Shape<Resources> {
-  using Form = daemon::api::ResourcesForm;
+  using Form = specs::ResourcesForm;
   static Form to_form(const Resources& resources);
   static Result<Resources> from_form(const Form& form);
 };
 
 template <>
-inline constexpr auto kRefused<daemon::api::ResourceRequirementsForm> =
+inline constexpr auto kRefused<specs::ResourceRequirementsForm> =
     std::array{Refused{"SwapBytes", "swap limits are not supported yet"},
                Refused{"MemorySwappiness", "swappiness is not supported yet"}};
 
 template <>
 struct Shape<ResourceRequirements> {
-  using Form = daemon::api::ResourceRequirementsForm;
+  using Form = specs::ResourceRequirementsForm;
   static Form to_form(const ResourceRequirements& resources);
   static Result<ResourceRequirements> from_form(Form form);
 };
 
 template <>
-inline constexpr auto kAlways<daemon::api::UpdateConfigForm> =
+inline constexpr auto kAlways<specs::UpdateConfigForm> =
     std::array{"Parallelism", "FailureAction", "MaxFailureRatio", "Order"};
 
 template <>
 struct Shape<UpdateConfig> {
-  using Form = daemon::api::UpdateConfigForm;
+  using Form = specs::UpdateConfigForm;
   static Form to_form(const UpdateConfig& config);
   static Result<UpdateConfig> from_form(Form form);
 };

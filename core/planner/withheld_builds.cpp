@@ -1,14 +1,17 @@
-#include "services/daemon/api/releases/withheld_builds.h"
+#include "core/planner/withheld_builds.h"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "core/base/text.h"
 #include "core/model/dependency.h"
 #include "core/orchestrator/releases/history.h"
 
-namespace es::daemon::api {
+namespace es::planner {
 
 namespace {
 
@@ -97,8 +100,8 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
   std::set<std::string> changed;
   std::set<std::string> rejected;  // Their build was taken back, however often it was loaded since.
   for (const ServiceSpec& spec : release.services) {
-    const auto build = inputs.builds.find(spec.name);
-    const bool has_build = build != inputs.builds.end();
+    const auto build = inputs.images.builds.find(spec.name);
+    const bool has_build = build != inputs.images.builds.end();
     if (has_build) offered[build->second.name] = build->second;
     const state::Ref<Service> service = draft.service_by_name(spec.name);
     if (service && has_build && !earlier.empty() &&
@@ -107,7 +110,7 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
       rejected.insert(spec.name);
     // A pin comes from --build, --send-images or a bundle, which all ask for the image.
     if (service && has_build && !earlier.empty() && !release.origin.bundle &&
-        !inputs.request.pins.contains(build->second.name) &&
+        !inputs.order.pins.contains(build->second.name) &&
         was_taken_back(*earlier.back(), build->second, *service)) {
       ServiceSpec kept = with_image_of(spec, service->spec);
       if (is_edited(kept, service->spec)) changed.insert(spec.name);
@@ -123,17 +126,17 @@ std::vector<std::string> withhold_builds(const state::Draft& draft, const Releas
     const auto kept = withheld.find(spec.name);
     if (kept == withheld.end() || changed.contains(spec.name)) {
       if (rejected.contains(spec.name))
-        lines.push_back("Service " + spec.name + " gets " +
-                        name_of_build(inputs.builds.at(spec.name)) +
-                        " again, which was taken back");
+        lines.push_back(fmt::format("Service {} gets {} again, which was taken back", spec.name,
+                                    name_of_build(inputs.images.builds.at(spec.name))));
       continue;
     }
     spec = kept->second;
-    lines.push_back("Service " + spec.name + " keeps its running image, because " +
-                    name_of_build(inputs.builds.at(spec.name)) +
-                    " was taken back; to try it again, use --build, load it, or edit the service");
+    lines.push_back(
+        fmt::format("Service {} keeps its running image, because {} was taken back; to try it "
+                    "again, use --build, load it, or edit the service",
+                    spec.name, name_of_build(inputs.images.builds.at(spec.name))));
   }
   return lines;
 }
 
-}  // namespace es::daemon::api
+}  // namespace es::planner

@@ -1,4 +1,4 @@
-#include "services/daemon/api/documents/network_request.h"
+#include "services/shared/specs/network_spec.h"
 
 #include <array>
 #include <optional>
@@ -10,11 +10,15 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
-#include "services/daemon/api/documents/shapes.h"
+#include "services/shared/specs/shapes.h"
 
-namespace es::daemon::api {
+namespace es::specs {
 
 namespace {
+
+// These are Docker's names for options of overlay networks.
+constexpr const char* kMtuOption = "com.docker.network.driver.mtu";
+constexpr const char* kEncryptedOption = "encrypted";
 
 struct RangeForm {
   std::string subnet;
@@ -23,6 +27,7 @@ struct RangeForm {
   static constexpr auto kFields =
       field_list(field(1, "Subnet", &RangeForm::subnet), field(2, "Gateway", &RangeForm::gateway),
                  field(3, "IPRange", &RangeForm::ip_range));
+  bool operator==(const RangeForm&) const = default;
 };
 
 struct IpamForm {
@@ -30,6 +35,7 @@ struct IpamForm {
   std::vector<RangeForm> config;
   static constexpr auto kFields =
       field_list(field(1, "Driver", &IpamForm::driver), field(2, "Config", &IpamForm::config));
+  bool operator==(const IpamForm&) const = default;
 };
 
 struct NetworkForm {
@@ -53,29 +59,29 @@ struct NetworkForm {
 
 }  // namespace
 
-}  // namespace es::daemon::api
+}  // namespace es::specs
 
 namespace es::json {
 
 template <>
-inline constexpr auto kRefused<daemon::api::RangeForm> =
+inline constexpr auto kRefused<specs::RangeForm> =
     std::array{Refused{"AuxiliaryAddresses", "reserved addresses are not supported yet"}};
 
 template <>
-inline constexpr auto kRefused<daemon::api::IpamForm> =
+inline constexpr auto kRefused<specs::IpamForm> =
     std::array{Refused{"Options", "IPAM options are not supported"}};
 
 template <>
-inline constexpr auto kIgnored<daemon::api::NetworkForm> = std::array{"CheckDuplicate"};
+inline constexpr auto kIgnored<specs::NetworkForm> = std::array{"CheckDuplicate"};
 template <>
-inline constexpr auto kRefused<daemon::api::NetworkForm> =
+inline constexpr auto kRefused<specs::NetworkForm> =
     std::array{Refused{"Ingress", "the ingress network exists already"},
                Refused{"ConfigOnly", "config-only networks are not supported"},
                Refused{"ConfigFrom", "config-only networks are not supported"}};
 
 }  // namespace es::json
 
-namespace es::daemon::api {
+namespace es::specs {
 
 namespace {
 
@@ -170,13 +176,25 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   return spec;
 }
 
-std::string drop_default_encryption(uint32_t feature_level, NetworkSpec& spec) {
-  if (feature_level >= kDefaultEncryptionLevel ||
-      std::exchange(spec.default_encryption, DefaultEncryption::kNone) != DefaultEncryption::kOn)
-    return {};
-  return "the traffic of network " + spec.name +
-         " is in clear, because a manager has an older edgeswarm; create the network again after "
-         "the upgrade, or give it the option encrypted";
+Labels network_options(const NetworkSpec& spec) {
+  Labels options = spec.bridge_options;
+  if (spec.mtu != 0) options[kMtuOption] = std::to_string(spec.mtu);
+  if (spec.encrypted) options[kEncryptedOption] = "";
+  if (spec.default_encryption == DefaultEncryption::kDeclined) options[kEncryptedOption] = "false";
+  return options;
 }
 
-}  // namespace es::daemon::api
+json::Json write_network_spec(const NetworkSpec& spec) {
+  NetworkForm form{
+      spec.name, spec.driver_name(),    {},        spec.labels, spec.attachable, spec.internal,
+      {},        network_options(spec), spec.ipv6, {}};
+  const RangeForm range{spec.subnet ? spec.subnet->to_string() : "",
+                        spec.gateway != 0 ? ipv4_text(spec.gateway) : "",
+                        spec.ip_range ? spec.ip_range->to_string() : ""};
+  if (range != RangeForm()) form.ipam.config.push_back(range);
+  if (spec.ipv6_prefix != 0)
+    form.ipam.config.push_back({ipv6_range_text(spec.ipv6_prefix), {}, {}});
+  return json::write(form);
+}
+
+}  // namespace es::specs

@@ -1,0 +1,1 @@
+es_module(planner DEPS identity orchestrator scheduler)

@@ -1,0 +1,1 @@
+es_module(specs DEPS json model)

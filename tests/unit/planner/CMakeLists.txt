@@ -1,0 +1,1 @@
+es_unit_test(planner LIBS es_planner)
