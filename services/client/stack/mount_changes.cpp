@@ -47,11 +47,9 @@ DataMount mount_at(const std::vector<DataMount>& mounts, const std::string& targ
 
 bool may_leave_data(const MountChange& change, const std::vector<DataMount>& new_mounts) {
   const auto& [before, after] = change;
-  // A user who asks for a tmpfs wants no data there. Nobody can look into a host directory from here,
-  // so a user who names another one has the last word.
+  // A user who asks for a tmpfs wants no data there.
   if (before.kind == MountKind::kScratch || after.kind == MountKind::kScratch ||
-      (before.kind == after.kind &&
-       (before.kind != MountKind::kVolume || before.source == after.source)))
+      (before.kind == after.kind && before.source == after.source))
     return false;
   if (before.kind == MountKind::kOutside &&
       (before.is_read_only || before.source.ends_with(".sock") ||
@@ -125,6 +123,10 @@ std::string how_to_take_along(const MountChange& change, const std::string& from
     return fmt::format(
         "{0} as root on {1} `tar -cC {2} . | edgeswarm volume import --node {1} {3} -`", stop, node,
         from, to);
+  if (change.after.kind == MountKind::kOutside && to.starts_with('/') && is_from_outside)
+    return fmt::format(
+        "{0} as root on {1} `mkdir -p {2} && cp -a {3}/. {2}`, and deploy with --force", stop, node,
+        to, from);
   if (change.after.kind == MountKind::kOutside && to.starts_with('/'))
     return fmt::format(
         "{0} as root on the board `mkdir -p {1} && edgeswarm volume export {2} - | tar -x "

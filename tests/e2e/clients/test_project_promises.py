@@ -131,6 +131,11 @@ def test_the_data_of_an_image_s_volume_follows_its_service(board: Board) -> None
     subprocess.run(["sh", "-ec", script], check=True, timeout=60)
     project.deploy("--force")
     assert project.shell("echo last >>/rows/table; cat /rows/table") == ["order", "more", "last"]
+    project.mount(f"{host}-moved:/rows")
+    script = project.deploy(code=1).split("`")[3]
+    subprocess.run(["sh", "-ec", script], check=True, timeout=60)
+    project.deploy("--force")
+    assert project.shell("cat /rows/table") == ["order", "more", "last"]
     project.mount("./rows:/rows")
     script = project.deploy(code=1).split("`")[3].replace("edgeswarm ", f"{board.lab.binary} -H unix://{board.socket_path} ")
     subprocess.run(["sh", "-ec", script], check=True, timeout=60)
@@ -139,3 +144,19 @@ def test_the_data_of_an_image_s_volume_follows_its_service(board: Board) -> None
     project.mount()
     project.deploy()
     assert project.shell("cat /rows/table") == ["order"]
+
+
+def test_the_data_of_an_image_s_volume_returns_after_a_prune(board: Board) -> None:
+    project = Project(board, "pruned", image="store:1")
+    whole = (project.directory / "compose.yaml").read_text()
+    project.deploy()
+    project.shell("echo order >/rows/table")
+    copies = f"/edgeswarm/v1/volumes/{board.get('/services/pruned_app')['ID']}/copies?prefix=1"
+    wait_for("the binding", lambda: any(one["State"] == "bound" for one in board.get(copies)))
+    for way_back in (project.deploy, lambda: board.es("stack", "rollback", "pruned", timeout=120)):
+        project.write("compose.yaml", whole.replace('"app"', '"other"'))
+        project.deploy("--prune")
+        wait_for("the removal", lambda: board.request("GET", "/services/pruned_app")[0] == 404)
+        project.write("compose.yaml", whole)
+        way_back()
+        assert project.shell("cat /rows/table") == ["order"]

@@ -114,7 +114,8 @@ TEST_CASE("each change between two kinds of mount keeps the data, or is refused"
   const std::pair<Mount, std::string> kinds[] = {
       {kProjectData, kProjectVolume},
       {{MountType::kVolume, "db", "/data"}, "db"},
-      {{MountType::kBind, "/srv/db", "/data"}, "/srv/db"}};
+      {{MountType::kBind, "/srv/db", "/data"}, "/srv/db"},
+      {{MountType::kBind, "/mnt/db", "/data"}, "/mnt/db"}};
   for (const auto& [before, old_data] : kinds) {
     for (const auto& [after, new_data] : kinds) {
       CAPTURE(old_data + " to " + new_data);

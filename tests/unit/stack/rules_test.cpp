@@ -34,7 +34,7 @@ TEST_CASE("which changes of a mount may leave data behind") {
       {"the image's volume, written out", {}, {anonymous}, 0},
       {"from a tmpfs", {scratch}, {named}, 0},
       {"to a tmpfs", {anonymous}, {scratch}, 0},
-      {"another host directory", {host}, {{kOutside, "/mnt/a", "/d"}}, 0},
+      {"another host directory", {host}, {{kOutside, "/mnt/a", "/d"}}, 1},
       {"a file of the system", {{kOutside, "/etc/app.conf", "/d"}}, {named}, 0},
       {"a directory that was only read", {{kOutside, "/srv/a", "/d", true}}, {named}, 0},
       {"another path, where the image may have had a volume", {named}, {{kVolume, "a", "/e"}}, 1},
