@@ -108,13 +108,13 @@ struct Stack {
 enum class ResolveImage : uint8_t {
   kAlways,   // at each deploy
   kChanged,  // if the image is loaded, or the stack has no digest for its name
-  kNever,    // but a service keeps the digest that it has
+  kNot,      // but a service keeps the digest that it has
   kLoaded,   // like `never`, but a new name gets the image that is loaded on this node
 };
 constexpr auto enum_names(ResolveImage) {
   using enum ResolveImage;
   return std::array{EnumName{kAlways, "always"}, EnumName{kChanged, "changed"},
-                    EnumName{kNever, "never"}, EnumName{kLoaded, "loaded"}};
+                    EnumName{kNot, "never"}, EnumName{kLoaded, "loaded"}};
 }
 
 // This label of a service has its image as the file names it.

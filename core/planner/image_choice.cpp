@@ -149,8 +149,8 @@ class ImageChooser {
       set_image(one.spec, deployed, service->spec.task->placement.platforms);
     else
       set_image(one.spec, wanted);
-    if (order_.resolve == kNever) inputs_.images.pin_rules[one.name()] = PinRule::kNoPin;
-    if (order_.resolve == kNever || order_.resolve == kLoaded) {
+    if (order_.resolve == kNot) inputs_.images.pin_rules[one.name()] = PinRule::kNoPin;
+    if (order_.resolve == kNot || order_.resolve == kLoaded) {
       if (one.pulls_always && !pin.empty() && order_.origin.bundle)
         tell_why_loaded_stays(image, "the bundle has brought it", inputs_);
       return {};

@@ -185,7 +185,8 @@ bool reconcile_failover(state::Round& round, Lookups& lookups, const Ref<VolumeC
     return false;
   const VolumeCopies group = lookups.group_of(known);
   const std::string obstacle = is_wanted ? obstacle_of(round, lookups, group, mirror) : "";
-  const VolumeMirrorId usable = is_wanted && obstacle.empty() ? mirror->id : VolumeMirrorId();
+  const VolumeMirrorId usable =
+      is_wanted && mirror != nullptr && obstacle.empty() ? mirror->id : VolumeMirrorId();
   VolumeCopy copy = *known;
   const auto is_overdue = [&](const Ref<VolumeCopy>& one) {
     return one->failover.lost_span && one->failover.mirror == mirror_for_failover(round, *one)->id;

@@ -115,11 +115,11 @@ Status apply_affinity(Project& project, std::vector<StackService>& services) {
     const std::vector<std::string> data = node_local_data(one);
     if (data.empty()) continue;
     if (spreads && !project.follows_swarm()) one.spreads = true;
-    if (runs_on_each_node(one.spec)) {
-      note_separate_copies(project, one, data);
-    } else if (replica_count(one.spec) < 2 || one.own_container().labels.contains(kAffinityLabel)) {
+    const bool is_global = runs_on_each_node(one.spec);
+    if (!is_global &&
+        (replica_count(one.spec) < 2 || one.container().labels.contains(kAffinityLabel)))
       continue;
-    } else if (spreads || needs_several_nodes(one.spec)) {
+    if (is_global || spreads || needs_several_nodes(one.spec)) {
       note_separate_copies(project, one, data);
     } else {
       one.own_container().labels[kAffinityLabel] = one.name();

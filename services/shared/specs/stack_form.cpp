@@ -130,6 +130,8 @@ Status add_stack_object(StackObject& one, Stack& stack) {
 
 std::vector<StackObject> objects_of(const Stack& stack) {
   std::vector<StackObject> objects;
+  objects.reserve(stack.networks.size() + stack.volumes.size() + stack.files.size() +
+                  stack.services.size());
   for (const StackNetwork& one : stack.networks)
     objects.push_back(
         {"network", one.name, one.location, one.spec ? write_network_spec(*one.spec) : Json()});

@@ -84,27 +84,27 @@ class FakeCluster {
   int64_t seconds_ = 0;
 };
 
-const Mount kProjectData{MountType::kBind, "/project/data", "/data"};
-const std::string kProjectVolume = bind_object_name("shop", "./data");
+Mount project_data() { return {MountType::kBind, "/project/data", "/data"}; }
+std::string project_volume() { return bind_object_name("shop", "./data"); }
 
 TEST_CASE("the same files give the same request, and no node reads a volume for it") {
   FakeCluster cluster;
-  const Stack first = cluster.deploy(stack_with(kProjectData));
-  CHECK(first.services.at(0).container().mounts.at(0).source == kProjectVolume);
-  cluster.written = {kProjectVolume};
-  CHECK(cluster.deploy(stack_with(kProjectData)) == first);
+  const Stack first = cluster.deploy(stack_with(project_data()));
+  CHECK(first.services.at(0).container().mounts.at(0).source == project_volume());
+  cluster.written = {project_volume()};
+  CHECK(cluster.deploy(stack_with(project_data())) == first);
   CHECK(cluster.preview_count == 0);
-  CHECK(cluster.deploy(stack_with(kProjectData, "second")) != first);
+  CHECK(cluster.deploy(stack_with(project_data(), "second")) != first);
   CHECK(cluster.preview_count == 1);
 }
 
 TEST_CASE("a conflict refuses a deploy, and only warns in a bundle") {
   FakeCluster cluster;
-  cluster.deploy(stack_with(kProjectData));
-  cluster.written = {kProjectVolume};
+  cluster.deploy(stack_with(project_data()));
+  cluster.written = {project_volume()};
   cluster.preview.left_out = {"/flows.json"};
   cluster.preview.left_out_count = cluster.preview.conflict_count = 1;
-  WantedStack edited = stack_with(kProjectData, "second");
+  WantedStack edited = stack_with(project_data(), "second");
   CHECK(cluster.plan(edited).error().code == Errc::kConflict);
   edited.is_from_bundle = true;
   CHECK(cluster.plan(edited).value().warnings.at(0).contains("./data/flows.json"));
@@ -112,7 +112,7 @@ TEST_CASE("a conflict refuses a deploy, and only warns in a bundle") {
 
 TEST_CASE("each change between two kinds of mount keeps the data, or is refused") {
   const std::pair<Mount, std::string> kinds[] = {
-      {kProjectData, kProjectVolume},
+      {project_data(), project_volume()},
       {{MountType::kVolume, "db", "/data"}, "db"},
       {{MountType::kBind, "/srv/db", "/data"}, "/srv/db"},
       {{MountType::kBind, "/mnt/db", "/data"}, "/mnt/db"}};
