@@ -81,7 +81,7 @@ orchestrator::Command ReleaseWorkload::draw_command() {
   }
   StackRelease release = stack_.edit(prng_.chance(2, 5));
   release.origin = origin;
-  const orchestrator::SubmitRelease command{{std::move(release)}, prng_.chance(4, 5)};
+  orchestrator::SubmitRelease command{{std::move(release)}, prng_.chance(4, 5)};
   Board* const leader = cluster_.leader();
   if (leader == nullptr) return command;
   // The leader must refuse by itself what the planner refuses, because its tables may be newer.
