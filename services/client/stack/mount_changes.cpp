@@ -155,6 +155,9 @@ Status check_keeps_data(const std::string& stack, const StackService& wanted,
                         const DeployFacts& facts, DeployQuestions& questions) {
   const auto deployed = facts.services.find(wanted.name());
   if (deployed == facts.services.end()) return {};
+  // The cluster refuses a stack that runs in place from another directory, and names the right one.
+  const std::string place = label_value(deployed->second.spec.labels, kInPlaceLabel);
+  if (!place.empty() && place != label_value(wanted.spec.labels, kInPlaceLabel)) return {};
   const ContainerSpec& before = deployed->second.spec.task->container;
   for (const MountChange& change :
        find_mount_changes(data_mounts_of(before), data_mounts_of(wanted.container()))) {
