@@ -54,7 +54,7 @@ def request_of(program: str, files: dict[str, str]) -> list[Any]:
                               env={"HOME": top}, capture_output=True, text=True, check=False)
         server.shutdown()
     assert done.returncode == 0, done.stderr
-    text = re.sub(r"(?<=[:@.])\d{13}\b", "TIME", EmptyCluster.bodies.pop().decode().replace(top, ""))
+    text = re.sub(r"(?<=\d-)\d{13}\b", "TIME", EmptyCluster.bodies.pop().decode().replace(top, ""))
     objects: list[Any] = json.loads(text)["Stacks"]["shop"]
     return objects
 

@@ -105,7 +105,6 @@ ServiceSpec DrawnStack::spec_of(const Entry& entry) const {
   else
     spec.mode.replicated = ReplicatedMode{entry.replicas};
   if (entry.starts_first) spec.update.emplace().order = UpdateOrder::kStartFirst;
-  if (entry.failure_action == FailureAction::kPause && !spec.update) spec.update.emplace();
   if (entry.port != 0)
     spec.endpoint =
         EndpointSpec{{}, {{{}, PortProtocol::kTcp, 80, entry.port, PublishMode::kIngress}}};

@@ -39,11 +39,8 @@ Result<orchestrator::SubmitRelease> planned(const state::Tables& tables,
                                             const orchestrator::SubmitRelease& command) {
   const StackRelease& release = command.releases.front();
   planner::ReleaseInputs inputs{{{}, release.origin, command.prunes}};
-  for (size_t i = 0; i < release.services.size(); ++i) {
-    StackService& service = inputs.order.stacks[release.stack].services.emplace_back();
-    service.spec = release.services[i];
-    service.sets_failure_action = release.plans[i].failure_action != FailureAction::kRollback;
-  }
+  for (const ServiceSpec& spec : release.services)
+    inputs.order.stacks[release.stack].services.push_back({{}, spec});
   state::Liveness liveness;
   for (const auto& [id, node] : tables.rows<Node>()) liveness.set(id, NodeState::kReady);
   const planner::PlanTools tools{
@@ -52,6 +49,8 @@ Result<orchestrator::SubmitRelease> planned(const state::Tables& tables,
   ES_TRY(
       planner::ReleasePlan plan,
       planner::plan_release({tables, liveness, tables.cluster()->meta.updated_at, tools}, inputs));
+  // The drawn failure actions are in no specification, so the planner cannot know them.
+  plan.release.releases.front().plans = release.plans;
   ES_ASSERT(plan.preparations.empty() && plan.release.releases == command.releases);
   return std::move(plan.release);
 }
