@@ -19,12 +19,13 @@ from lib.recorded_requests import RECORDING, request_of  # noqa: E402
 # The examples ask for these.
 VARIABLES = ("SITE=192.0.2.9\nDB_PASSWORD=tulip\nBACKUP_DIR=/srv/backups\nBACKUP_NODE=pi-1\nMETER=/dev/ttyUSB0\nPORT=2201\n"
              "SERVER=anna@192.0.2.8\nBOARD=pi-1\n")
+OWNERS_FILES = {".env": VARIABLES, "key": "a key", "known_hosts": "a host"}
 
 
 def all_projects() -> Iterator[tuple[str, dict[str, str]]]:
     for example in sorted(pathlib.Path(ROOT, "config/examples").glob("*/compose.yaml")):
         paths = sorted(path for path in example.parent.rglob("*") if path.is_file())
-        yield example.parent.name, {".env": VARIABLES, **{str(path.relative_to(example.parent)): path.read_text() for path in paths}}
+        yield example.parent.name, OWNERS_FILES | {str(path.relative_to(example.parent)): path.read_text() for path in paths}
     fragments = projects.PROCESS + projects.LIFE + projects.NAMES + projects.PORTS + projects.FILES
     dice = random.Random(0)
     choices = [[[one]] * 3 for one in fragments] + [[dice.sample(fragments, 6) for _ in range(3)] for _ in range(60)]
