@@ -137,7 +137,7 @@ Result<std::string> read_text_input(const std::string& path, size_t max_bytes) {
   return os::plain_text(bytes, name);
 }
 
-void set_variables(Json& list, const std::vector<std::string>& variables) {
+void set_variables(json::Json& list, const std::vector<std::string>& variables) {
   std::map<std::string, size_t> positions;
   for (size_t i = 0; i < list.size(); ++i)
     positions.emplace(split_key_value(json::text_of(list[i])).key, i);
