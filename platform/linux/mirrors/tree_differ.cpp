@@ -15,9 +15,6 @@ namespace es::mirrors {
 
 namespace {
 
-// While its disk has requests in flight, a file needs this many settling delays: one minute.
-constexpr int kBusyDiskDelays = 30;
-
 // A store to a mapped page sets the ctime only if the page is clean: writing it back protects it again.
 // A file system in memory never cleans a page.
 bool arm_change_time(int file) {

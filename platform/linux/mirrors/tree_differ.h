@@ -11,6 +11,8 @@ namespace es::mirrors {
 // again in the next round. Must exceed the resolution of any file system's times, and the time that
 // a page fault takes.
 constexpr Duration kSettlingDelay = seconds(2);
+// While its disk has requests in flight, a file needs this many settling delays: one minute.
+constexpr int kBusyDiskDelays = 30;
 
 class TreeDiffer {
  public:

@@ -2,6 +2,9 @@
 
 #include <doctest.h>
 
+#include <chrono>
+#include <thread>
+
 #include "core/state/backup_groups.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
@@ -133,6 +136,9 @@ TEST_CASE("slow: a differential file reads only the files that have changed, exc
       if (record.path == "film") return record.changed_at != WallTime();
     }
   };
+  // A younger file is read again whenever another program keeps the disk busy.
+  std::this_thread::sleep_for(
+      std::chrono::nanoseconds((mirrors::kSettlingDelay * mirrors::kBusyDiskDelays).ns));
   SharedBackup full = group.back_up(nullptr);
   while (!is_trusted(full)) full = group.back_up(nullptr);
   const auto read_bytes = [] {
