@@ -199,6 +199,9 @@ def test_standard_error_and_filter(lab, page):
     page.evaluate("byId('log-filter').focus()")
     page.call("Input.insertText", text="PEAR")
     assert page.text("#logs li span") == "pear"
+    assert page.evaluate("byId('no-match').hidden")
+    page.call("Input.insertText", text="S")
+    page.wait_text("#no-match", "No line matches")
     page.evaluate("byId('log-filter').select()")
     page.press("Backspace", 8)
     page.wait_text("#logs", "apple")
@@ -216,7 +219,7 @@ def test_markup_is_text(lab, page):
         page.wait_text(selector, MARKUP)
     assert page.evaluate("document.getElementById('injected')") is None
     manager.es("service", "rm", "broken")
-    page.wait_text("#events", "service broken removed")
+    page.wait_text("#events", "Service broken was removed")
 
 
 def test_equal_problems_count_once(lab, page):
@@ -278,7 +281,8 @@ def test_board_dies_and_returns(lab, page):
     off_at = time.time()
     page.wait_text("#problems", "w1: down")
     assert "Down" in page.text(".node.error") and "problem" in page.evaluate("document.title")
-    page.wait_text("#events", "→ down")
+    page.wait_text("#events", "Node w1 is down")
+    assert page.evaluate("document.querySelector('#problems .copy').value") == "journalctl -u edgeswarm"
     keep_picture(page, "board-down")
     wait_for("the outage in the history", lambda: "node w1: " in lab["m1"].es("status", "--since", "1h"))
     time.sleep(max(0, off_at + 60 - time.time()))
@@ -328,7 +332,7 @@ def test_stack_on_a_phone(lab, page):
     assert_no_sideways_scrolling(page)
     assert page.evaluate("[...byId('services').rows[0].cells].filter(one => one.checkVisibility())"
                          ".map(one => getComputedStyle(one, '::before').content)") == [
-        "none", '"Running: "', '"Ports: "', '"Update: "', "none"]
+        "none", '"Running: "', '"Ports: "', '"Memory: "', '"Update: "', "none"]
     page.emulate(1280, 900)
     lab["m1"].es("service", "rm", long_name)
     lab["m1"].es("stack", "rm", "green-house")
@@ -375,6 +379,7 @@ def test_lost_contact(lab, page, dashboard):
     """The page says when the daemon hangs or is gone, or the command has ended, and recovers when it can."""
     with lab["m1"].frozen():
         page.wait_text("#contact", "the daemon does not answer")
+        assert page.text("#contact").startswith("Lost contact. First check the boards' power and network.")
         assert page.text("#verdict") == "No contact" and "ready" not in page.text("header")
         keep_picture(page, "lost")
     page.wait_text("#contact", "Lost contact", is_shown=False)

@@ -131,7 +131,26 @@ const problemKey = problem => `${problem.Kind}/${problem.Name}`;
 function problemParts(problem) {
   return [
     problem.Name ? element('p', element('b', problem.Names.join(', ')), `: ${problem.Cause}`) : element('p', capitalized(problem.Cause)),
-    element('code', problem.Command)];
+    element('span advice', element('code', problem.Command), copyButton(problem.Command))];
+}
+
+// Advice may say where or when to run its command, and a shell must not get these words.
+function copyButton(advice) {
+  const command = /(?:^|: )((?:sudo|edgeswarm|journalctl) .*)$/.exec(advice)?.[1];
+  if (!command) return null;
+  const button = element('button copy');
+  button.value = command;
+  button.setAttribute('aria-label', `Copy ${command}`);
+  return button;
+}
+
+// navigator.clipboard exists only on a secure page, and a wall display has none.
+function copyText(text) {
+  document.addEventListener('copy', event => {
+    event.clipboardData.setData('text/plain', text);
+    event.preventDefault();
+  }, {once: true});
+  document.execCommand('copy');
 }
 
 const kLossKinds = ['node-silent', 'node-disconnected', 'node-down', 'manager-unreachable'];
@@ -247,11 +266,14 @@ function portsCell(status, service) {
 
 // A reservation is that of one task, so the largest task is compared with it.
 function memoryCell(status, service) {
-  const used = Math.max(0, ...status.Nodes.flatMap(node => runningTasks(node, service).map(
-    task => node.Readings?.Tasks?.find(one => one.Task === task.ID)?.MemoryBytes ?? 0)));
+  const sizes = status.Nodes.flatMap(node => runningTasks(node, service).map(
+    task => node.Readings?.Tasks?.find(one => one.Task === task.ID)?.MemoryBytes ?? 0));
+  const used = Math.max(0, ...sizes);
+  const sum = used > 0 && sizes.length > 1 &&
+    element('p muted', `largest of ${sizes.length} tasks; ${sizeText(sizes.reduce((a, b) => a + b))} in all`);
   const reserved = service.ReservedMemoryBytes;
-  if (!reserved) return element('td wide muted', used ? `${sizeText(used)}, none reserved` : '–');
-  return element('td wide', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved));
+  if (!reserved) return element('td muted', used ? `${sizeText(used)}, none reserved` : '–', sum);
+  return element('td', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved), sum);
 }
 
 const lastOutputs = new Map();  // by the ID of a task: its last lines; empty while they are fetched
@@ -307,7 +329,7 @@ function showVolumes(status) {
 
 // What has followed from the loss of a board belongs to the entry of that board.
 function showPast(entries) {
-  const ended = entries.filter(entry => entry.EndedAt);
+  const ended = entries.filter(entry => entry.EndedAt && entry.Kind !== 'command');
   const overlap = (a, b) => new Date(a.BeganAt) <= new Date(b.EndedAt ?? Date.now()) && new Date(b.BeganAt) <= new Date(a.EndedAt);
   const causeOf = entry => entry.CausedBy &&
     entries.find(one => kLossKinds.includes(one.Kind) && one.Name === entry.CausedBy && overlap(entry, one));
@@ -358,14 +380,24 @@ function showServices(status, details) {
   if (select.selectedIndex < 0) followLogs('');
 }
 
+function changeText(name, before, after) {
+  if (name === 'leader') return after === 'true' ? 'has become the leader' : 'is no longer the leader';
+  if (name === 'updatestate') return {
+    updating: 'is being updated', completed: 'has been updated', paused: 'has paused its update', rollback_started: 'is going back',
+    rollback_completed: 'has gone back', rollback_paused: 'has paused its rollback'}[after] ?? 'has changed';
+  if (name === 'replicas') return `has ${plural(Number(after), 'replica')}${before ? ` instead of ${before}` : ''}`;
+  if (name === 'image') return before === after ? `has a new build of ${after}` : `has the image ${after}`;
+  if (name === 'availability') return `is set to ${after}`;
+  return name === 'role' ? `is a ${after}` : `is ${after}`;
+}
+
 function eventText({Type: type, Action: action, Actor: {Attributes: attributes = {}}}) {
   const changes = Object.keys(attributes).filter(key => key.endsWith('.new')).map(key => {
     const name = key.slice(0, -'.new'.length);
     const [before, after] = [attributes[`${name}.old`], attributes[key]].map(value => value?.split('@')[0]);
-    if (name === 'updatestate') return after === 'completed' || after === 'paused' ? `update ${after}` : after.replace('_', ' ');
-    return `${name === 'state' ? '' : `${name} `}${before && before !== after ? `${before} → ` : ''}${after}`;
+    return changeText(name, before, after);
   });
-  return element('span', `${type} `, element('b', attributes.name), changes.length ? `: ${changes.join(', ')}` : ` ${action}d`);
+  return element('span', `${capitalized(type)} `, element('b', attributes.name), ` ${changes.join(' and ') || `was ${action}d`}.`);
 }
 
 function showEvents(events) {
@@ -450,6 +482,18 @@ function filterLogLine(item) {
   item.hidden = !item.textContent.toLowerCase().includes(byId('log-filter').value.toLowerCase());
 }
 
+function showWhetherLinesMatch() {
+  const lines = [...byId('logs').querySelectorAll('li:not(.muted)')];
+  byId('no-match').hidden = !lines.length || lines.some(line => !line.hidden);
+}
+
+// The end of the list has moved, and the log follows only from there.
+function applyLogFilter() {
+  byId('logs').querySelectorAll('li:not(.muted)').forEach(filterLogLine);
+  byId('logs').scrollTop = byId('logs').scrollHeight;
+  showWhetherLinesMatch();
+}
+
 function addLogLines(lines) {
   const list = byId('logs');
   const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30;
@@ -463,6 +507,7 @@ function addLogLines(lines) {
   }
   while (list.childNodes.length > MAX_LOG_LINES) list.firstChild.remove();
   if (isAtEnd) list.scrollTop = list.scrollHeight;
+  showWhetherLinesMatch();
 }
 
 // Nobody knows when output was lost, so the time of such a notice would mislead.
@@ -527,6 +572,7 @@ async function followLogs(serviceId) {
   byId('log-service').value = serviceId;
   byId('logs').replaceChildren(...(serviceId ? [] : [element('li muted', 'Choose a service to follow its output.')]));
   setText('log-state', '');
+  showWhetherLinesMatch();
   taskNames.clear();
   rememberTaskNames();
   while (serviceId && !signal.aborted && !document.hidden) {
@@ -571,7 +617,8 @@ async function main() {
     followLogs(event.target.value);
     byId('logs').focus();
   });
-  byId('log-filter').addEventListener('input', () => byId('logs').querySelectorAll('li:not(.muted)').forEach(filterLogLine));
+  byId('log-filter').addEventListener('input', applyLogFilter);
+  byId('problems').addEventListener('click', event => event.target.matches('button') && copyText(event.target.value));
   document.addEventListener('visibilitychange', () => followLogs(byId('log-service').value));
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', showPlots);
   followLogs('');
@@ -580,7 +627,8 @@ async function main() {
     if (!error) shownAt = Date.now();
     else showVerdict('No contact', 'error');
     if (error) for (const id of ['summary', 'source']) setText(id, '');
-    setText('contact', !error ? '' : `Lost contact: ${error.message}.` + (shownAt ? ` This page shows the state at ${clock(shownAt)}.` : ''));
+    setText('contact', !error ? '' : `Lost contact. First check the boards' power and network. The error is: ${error.message}.` +
+      (shownAt ? ` This page shows the state at ${clock(shownAt)}.` : ''));
     byId('contact').hidden = !error;
     document.body.classList.toggle('lost', Boolean(error));
   }
