@@ -82,6 +82,13 @@ void HealthChecks::forget(TaskId task) {
   in_flight_.erase(task);
 }
 
+// Early probes take at most a tenth of the time, so that they do not slow the start that they wait
+// for. They find a success at most a quarter later than it was possible.
+Duration HealthChecks::Watched::early_delay(Instant now) {
+  const Duration age = now - (start_period_end - check.start_period);
+  return std::max({early.next(), age / 4, (now - due) * 9});
+}
+
 void HealthChecks::schedule(Instant now, TaskId task, Watched& watched, Duration early_delay) {
   const bool has_result = watched.health.state != HealthState::kStarting;
   if (watched.due == watched.regular_due || has_result) {
@@ -124,7 +131,7 @@ std::optional<HealthState> HealthChecks::record_probe(Instant now, TaskId task, 
   if (health.log.size() == kMaxProbeLogEntries) health.log.erase(health.log.begin());
   health.log.push_back(std::move(probe));
   if (health.state != HealthState::kUnhealthy || watched.is_advisory)
-    schedule(now, task, watched, watched.early.next());
+    schedule(now, task, watched, watched.early_delay(now));
   return health.state == before ? std::nullopt : std::optional(health.state);
 }
 

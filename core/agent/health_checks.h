@@ -54,6 +54,8 @@ class HealthChecks {
     Instant regular_due = kNever;
     Backoff early{milliseconds(250), seconds(2)};
 
+    // Call this when the probe that was due has ended.
+    Duration early_delay(Instant now);
     bool is_starting(Instant at) const {
       return health.state == HealthState::kStarting && at < start_period_end;
     }

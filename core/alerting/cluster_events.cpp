@@ -24,8 +24,17 @@ std::optional<wire::ProblemRecord> event_of(const state::Event& change,
                              age_text(past.lost_span + seconds(1)),
                          "edgeswarm volume inspect " + copy->after->name};
   }
-  // Only ManagerReconciler gives the label together with the role.
   if (const auto* node = std::get_if<state::Altered<Node>>(&change)) {
+    if (node->before && node->after && node->after->is_succeeded && !node->before->is_succeeded)
+      return ProblemRecord{
+          0,
+          kEvent,
+          "node-succeeded",
+          "node",
+          node->before->description.hostname,
+          "a spare has taken its place; the old card is now " + node->after->description.hostname,
+          "edgeswarm node ls"};
+    // Only ManagerReconciler gives the label together with the role.
     if (node->created() || node->removed() || node->before->spec.role != NodeRole::kManager ||
         node->after->spec.role == NodeRole::kManager ||
         !node->after->spec.labels.contains(kManagerCandidateLabel))

@@ -10,7 +10,7 @@
 
 namespace es::alerting {
 
-// Returns the event for a failover, a manager that was replaced, or an update that has gone back.
+// Returns the event for a failover, a node that was replaced, or an update that has gone back.
 std::optional<wire::ProblemRecord> event_of(const state::Event& change,
                                             const std::function<NodeState(NodeId)>& liveness,
                                             const std::function<bool(NodeId)>& has_disk_error);

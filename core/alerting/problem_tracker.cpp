@@ -87,6 +87,7 @@ bool is_about(const ProblemRecord& record, const AlertReceiver& receiver) {
 
 // The record with the lowest rank leaves a full history.
 int rank_of(const ProblemRecord& record) {
+  if (record.kind == wire::kCommandKind) return -1;
   if (!record.ended_at) return 2;
   return std::ranges::any_of(
       record.deliveries, [](const Delivery& one) { return one.state != DeliveryState::kFinished; });
@@ -129,7 +130,10 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
     // The first texts of a fault say little, and the last ones describe the recovery.
     const bool is_young = observation.now - sighting.first_at <= kDefaultAlertDelay + kHoldDownTime;
     // A node that returns is alive before it is connected, which is not why it was down.
-    const bool is_refined = is_young && record.kind != "node-down";
+    // What a lost node has caused belongs to that outage until it ends.
+    const bool outlasts_cause = !record.caused_by.empty() && problem.caused_by.empty();
+    if (!problem.caused_by.empty()) sighting.caused_at = observation.now;
+    const bool is_refined = is_young && record.kind != "node-down" && !outlasts_cause;
     if (is_first && record.deliveries.empty() && (is_refined || record.level < problem.level))
       copy_texts(problem, record);
     record.level = std::max(record.level, problem.level);
@@ -145,7 +149,8 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
   ProblemRecord& record = history_.records.emplace_back(problem);
   record.id = prng_.next();
   record.began_at = candidate->second.first_wall;
-  sightings_[record.id] = candidate->second;
+  Sighting& sighting = sightings_[record.id] = candidate->second;
+  if (!problem.caused_by.empty()) sighting.caused_at = observation.now;
 }
 
 // Each deploy lets tasks go missing for a moment, and a person is behind each failed release.
@@ -255,8 +260,12 @@ void ProblemTracker::add_failure(ProblemRecord failure) {
 
 bool ProblemTracker::is_changing() const {
   return !candidates_.empty() || std::ranges::any_of(sightings_, [this](const auto& one) {
-    return one.second.absent_since != kNever &&
-           observed_at_ - one.second.absent_since < kMaxObservationGap;
+    const auto is_recent = [this](Instant at) {
+      return at != kNever && observed_at_ - at < kMaxObservationGap;
+    };
+    const Sighting& sighting = one.second;
+    return is_recent(sighting.absent_since) ||
+           (sighting.caused_at < observed_at_ && is_recent(sighting.caused_at));
   });
 }
 
@@ -376,9 +385,10 @@ void ProblemTracker::normalize() {
   }
   while (records.size() > wire::kMaxProblemRecords) {
     const auto is_failure = [](const ProblemRecord& one) { return one.kind == kTaskFailureKind; };
-    const auto lowest = std::ranges::count_if(records, is_failure) > kReservedFailures
-                            ? std::ranges::find_if(records, is_failure)
-                            : std::ranges::min_element(records, {}, rank_of);
+    auto lowest = std::ranges::min_element(records, {}, rank_of);
+    if (lowest->kind != wire::kCommandKind &&
+        std::ranges::count_if(records, is_failure) > kReservedFailures)
+      lowest = std::ranges::find_if(records, is_failure);
     sightings_.erase(lowest->id);
     records.erase(lowest);
   }

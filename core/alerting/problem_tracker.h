@@ -44,7 +44,7 @@ class ProblemTracker {
   void observe(const Observation& observation, const AlertSettings& settings);
   // Records something that has happened, and makes it due at once.
   void add_event(wire::ProblemRecord event, const AlertSettings& settings, WallTime wall);
-  // Records a result of failure_of(). It is never due.
+  // Records a result of failure_of(), or an unclean start. It is never due.
   void add_failure(wire::ProblemRecord failure);
   // True while a problem is about to begin or to end, so that the next observation should come soon.
   bool is_changing() const;
@@ -77,6 +77,7 @@ class ProblemTracker {
     Instant absent_since = kNever;  // not while it is hidden
     WallTime absent_wall = {};
     wire::RecordLevel level = wire::RecordLevel::kError;  // when it was last present
+    Instant caused_at = kNever;  // when it was last seen as the consequence of a lost node
   };
 
   void see(const wire::ProblemRecord& problem, const Observation& observation,

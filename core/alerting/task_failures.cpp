@@ -80,8 +80,8 @@ std::optional<ProblemRecord> failure_of(const state::Altered<Task>& change,
 void count_failure(std::vector<ProblemRecord>& records, ProblemRecord failure) {
   const WallTime at = failure.began_at;
   const auto series = std::ranges::find_if(records, [&](const ProblemRecord& one) {
-    return is_failure_of(one, failure.name) && one.began_at <= at &&
-           at - *one.ended_at <= kMaxFailureGap;
+    return one.kind == failure.kind && one.name == failure.name && one.ended_at &&
+           one.began_at <= at && at - *one.ended_at <= kMaxFailureGap;
   });
   if (series == records.end()) return records.push_back(std::move(failure));
   if (at < *series->ended_at) return;

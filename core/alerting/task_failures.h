@@ -12,6 +12,7 @@
 namespace es::alerting {
 
 constexpr const char* kTaskFailureKind = "task-failure";
+constexpr const char* kUncleanStartKind = "unclean-start";
 
 // Returns the event, without an ID, if the change shows that a container has failed. A task that
 // its node had to refuse, or has stopped for a reboot, has not failed.
@@ -23,7 +24,7 @@ std::optional<wire::ProblemRecord> failure_of(const state::Altered<Task>& change
 void count_failure(std::vector<wire::ProblemRecord>& records, wire::ProblemRecord failure);
 
 // Returns the records of `history` in their order, with the failed tasks of `tables` that it lacks.
-// The history is in memory, whereas the last tasks of each slot outlast a power cut.
+// The history is saved with a delay, whereas the last tasks of each slot outlast any power cut.
 std::vector<wire::ProblemRecord> with_stored_failures(const wire::ProblemHistory& history,
                                                       const state::Tables& tables);
 

@@ -151,7 +151,7 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
     };
     const auto refuse = [&](const Ref<Service>& owner, const char* as) {
       return in_use_by("service '" + owner->spec.name + "' (" + owner->id.to_string() + ") as " +
-                       as + " port");
+                       as + " port; to use it on different boards, publish both with `mode: host`");
     };
     if (const auto owner = ingress_owner_of(draft, key_of(port), id))
       return refuse(owner, "an ingress");

@@ -192,7 +192,7 @@ void Dispatcher::track(const state::Altered<Service>& service) {
       !service.before || !service.after || service.before->spec != service.after->spec;
   for (const state::Ref<Service>& one : {service.before, service.after}) {
     if (one && names_devices(*one->spec.task)) have_device_names_changed_ = true;
-    if (one && has_bind_sources(*one->spec.task)) have_host_paths_changed_ = true;
+    if (one && has_host_paths(*one->spec.task)) have_host_paths_changed_ = true;
     if (one && has_new_spec &&
         (mounts_named_volume(*one->spec.task) || one->spec.labels.contains(kStackLabel)))
       volume_names_.reset();
@@ -306,7 +306,7 @@ void Dispatcher::update_mount_sources(const state::Tables& tables) {
   if (!std::exchange(have_host_paths_changed_, false)) return;
   std::set<std::string> paths;
   for (const auto& [id, service] : tables.rows<Service>()) {
-    for (BindSource& one : bind_sources(*service->spec.task)) {
+    for (BindSource& one : host_paths_of(*service->spec.task)) {
       if (paths.size() < kMaxHostPaths) paths.insert(std::move(one.path));
     }
   }

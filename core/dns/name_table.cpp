@@ -308,12 +308,13 @@ std::optional<Answer> NameTable::find_in_networks(const std::vector<NetworkAddre
   for (const NetworkAddress& attachment : attachments) {
     if (auto found = (this->*finder)({attachment.network, stack}, name)) return found;
   }
-  const size_t dot = std::min(name.rfind('.'), name.size());
   for (const NetworkAddress& attachment : attachments) {
     const auto range = ranges_.find(attachment.network);
-    if (dot == name.size() || range == ranges_.end()) continue;
-    if (lowered(range->second.name) != name.substr(dot + 1)) continue;
-    if (auto found = (this->*finder)({attachment.network, stack}, name.substr(0, dot)))
+    if (range == ranges_.end()) continue;
+    const std::string suffix = "." + lowered(range->second.name);
+    if (!name.ends_with(suffix)) continue;
+    if (auto found = (this->*finder)({attachment.network, stack},
+                                     name.substr(0, name.size() - suffix.size())))
       return found;
   }
   return std::nullopt;

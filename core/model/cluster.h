@@ -21,6 +21,7 @@
 #include "core/model/network.h"
 #include "core/model/platform.h"
 #include "core/model/reboot.h"
+#include "core/model/service_peak.h"
 #include "core/model/site.h"
 #include "core/model/upgrade.h"
 
@@ -152,7 +153,9 @@ struct Cluster {
   std::optional<BackupSchedule> backup = {};
   std::vector<FormerImage> former_images = {};  // at most kMaxFormerImages; the newest last
   SiteIdentity site = {};
-  std::vector<Channel> channels = {};  // at most kMaxChannels
+  std::vector<Channel> channels = {};   // at most kMaxChannels
+  std::vector<ServicePeak> peaks = {};  // by service; at most kMaxServicePeaks
+  WallTime peaks_recorded_at = {};
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -179,7 +182,8 @@ struct Cluster {
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
       field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images),
       field(54, "Site", &Cluster::site), field(57, "KeyList", &Cluster::key_list),
-      field(60, "Channels", &Cluster::channels));
+      field(60, "Channels", &Cluster::channels), field(61, "Peaks", &Cluster::peaks, since(14)),
+      field(62, "PeaksRecordedAt", &Cluster::peaks_recorded_at, since(14)));
   bool operator==(const Cluster&) const = default;
 };
 

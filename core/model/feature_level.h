@@ -27,6 +27,8 @@ constexpr uint32_t kGlobalDirectoryLevel = 14;
 constexpr uint32_t kUnfencedWriterLevel = 14;
 // From this level on, the tables say which loaded images have lost their name to a pull.
 constexpr uint32_t kPulledOverLevel = 14;
+// From this level on, a spare succeeds its namesake, and the tie of a device outlasts its node.
+constexpr uint32_t kSuccessionLevel = 14;
 // From this level on, the tables have the lineage of each copy of a volume.
 constexpr uint32_t kLineageLevel = 13;
 // From this level on, the tables say which anonymous volumes are data, and what backups leave out.

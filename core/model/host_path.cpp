@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/task_settings.h"
+#include "core/model/volume.h"
 
 namespace es {
 
@@ -34,6 +35,24 @@ bool is_system_path(std::string_view path) {
   constexpr std::array kTops{"/dev", "/proc", "/sys", "/run", "/var/run", "/var/log"};
   return path.size() <= 1 ||
          std::ranges::any_of(kTops, [&](const char* top) { return is_within(path, top); });
+}
+
+bool is_system_file(std::string_view path) {
+  constexpr std::array<std::string_view, 12> kNames{
+      "/etc/debian_version", "/etc/fstab",     "/etc/group",      "/etc/hostname",
+      "/etc/hosts",          "/etc/localtime", "/etc/machine-id", "/etc/os-release",
+      "/etc/nsswitch.conf",  "/etc/passwd",    "/etc/timezone",   "/etc/resolv.conf"};
+  return is_system_path(path) || path.ends_with(".sock") || std::ranges::count(kNames, path) > 0;
+}
+
+bool is_in_system_directory(std::string_view path) {
+  constexpr std::array kTops{"/bin",         "/boot",          "/lib",
+                             "/lib64",       "/sbin",          "/usr",
+                             "/etc/pki",     "/etc/ssl/certs", "/etc/ca-certificates",
+                             "/var/lib/dbus"};
+  return path == "/etc" ||
+         (!is_within(path, "/usr/local") &&
+          std::ranges::any_of(kTops, [&](const char* top) { return is_within(path, top); }));
 }
 
 bool HostPath::holds_data() const {
@@ -70,6 +89,22 @@ std::vector<BindSource> bind_sources(const TaskSpec& spec, const PlaceholderValu
     sources.push_back({normalized_path(source), !mount.read_only});
   }
   return sources;
+}
+
+std::vector<BindSource> host_paths_of(const TaskSpec& spec) {
+  std::vector<BindSource> paths = bind_sources(spec);
+  for (const Mount& mount : spec.container.mounts) {
+    if (!mount.is_volume() || mount.volume.driver.options.empty()) continue;
+    const Volume volume{{}, {}, mount.volume.driver.options};
+    const std::string device = volume.option("device");
+    if (volume.is_bind() && device.starts_with('/') && !device.contains("{{"))
+      paths.push_back({normalized_path(device), !mount.read_only && !volume.has_flag("ro")});
+  }
+  return paths;
+}
+
+bool has_host_paths(const TaskSpec& spec) {
+  return has_bind_sources(spec) || !host_paths_of(spec).empty();
 }
 
 bool has_shared_binds(const TaskSpec& spec) { return spec.container.labels.contains(kBindsLabel); }

@@ -38,14 +38,15 @@ struct HostPath {
   bool lacks_disk = false;
   // If it is kMissing from a tmpfs or from /tmp: what the node has last seen there.
   HostPathKind volatile_kind = HostPathKind::kMissing;
+  bool is_empty = false;  // It is a directory without entries.
 
   // A missing path counts, because it would be created as a directory.
   bool holds_data() const;
 
-  static constexpr auto kFields =
-      field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
-                 field(3, "LacksDisk", &HostPath::lacks_disk),
-                 field(4, "VolatileKind", &HostPath::volatile_kind));
+  static constexpr auto kFields = field_list(
+      field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
+      field(3, "LacksDisk", &HostPath::lacks_disk),
+      field(4, "VolatileKind", &HostPath::volatile_kind), field(5, "Empty", &HostPath::is_empty));
   bool operator==(const HostPath&) const = default;
 };
 using HostPaths = std::vector<HostPath>;  // sorted by path
@@ -58,6 +59,12 @@ bool is_within(std::string_view path, std::string_view directory);
 
 // Returns true for a path that is a part of the system, and never in a backup.
 bool is_system_path(std::string_view path);
+
+// Returns true for a file that each board has of its own, and that no backup has.
+bool is_system_file(std::string_view path);
+// Returns true for a directory that a new card has, too, and for what is in it. Other files in /etc,
+// and those in /usr/local, may be the user's.
+bool is_in_system_directory(std::string_view path);
 
 // Returns true if the directory is missing from a tmpfs or from /tmp, and the start of a task with
 // this specification creates it again. `found` may be null.
@@ -74,6 +81,10 @@ bool has_bind_sources(const TaskSpec& spec);
 // those in /run that the task may not create. Without `values`, it leaves out those with placeholders.
 std::vector<BindSource> bind_sources(const TaskSpec& spec,
                                      const PlaceholderValues* values = nullptr);
+// Returns bind_sources(), and the directories of the volumes with o=bind. A board must have them all.
+std::vector<BindSource> host_paths_of(const TaskSpec& spec);
+// Returns true if host_paths_of() may return something on some node.
+bool has_host_paths(const TaskSpec& spec);
 // Returns true if the container has the label kBindsLabel.
 bool has_shared_binds(const TaskSpec& spec);
 

@@ -91,6 +91,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kPidLabel, LabelPlace::kContainer, check_task_setting},
     {kIpcLabel, LabelPlace::kContainer, check_task_setting},
     {kShmSizeLabel, LabelPlace::kContainer, check_task_setting},
+    {kMemorySwapLabel, LabelPlace::kContainer, check_task_setting, since(14)},
     {kSecurityOptLabel, LabelPlace::kContainer, check_task_setting},
     {kNetworkModeLabel, LabelPlace::kContainer, check_task_setting},
     {kCreateHostPathsLabel, LabelPlace::kContainer, check_task_setting},

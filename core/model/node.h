@@ -166,6 +166,9 @@ struct Node {
   bool is_joining = false;
   // Its kernel had WireGuard, and has it no more. Its traffic then stops, and does not go in clear.
   bool has_lost_wireguard = false;
+  // It has joined by itself with the manager's token, under a name that another node has.
+  bool is_spare = false;
+  bool is_succeeded = false;  // A spare has taken its name.
 
   // Ends its membership in the Raft group, if it has one.
   void demote() {
@@ -186,7 +189,9 @@ struct Node {
       field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
       field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed),
       field(21, "ShutDown", &Node::is_shut_down), field(25, "Joining", &Node::is_joining),
-      field(26, "LostWireGuard", &Node::has_lost_wireguard, since(13)));
+      field(26, "LostWireGuard", &Node::has_lost_wireguard, since(13)),
+      field(27, "Spare", &Node::is_spare, since(14)),
+      field(28, "Succeeded", &Node::is_succeeded, since(14)));
   bool operator==(const Node&) const = default;
 };
 

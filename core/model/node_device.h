@@ -80,11 +80,14 @@ struct DeviceBinding {
   uint64_t placement_hash = 0;  // the binding holds only for tasks with this placement; 32 bits
   NodeId node_id;
   std::string device;  // and only while they name this device
+  // The name of the node, once that has been removed. The next node of this name has its wires.
+  std::string former_name = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Slot", &DeviceBinding::slot),
       field(2, "PlacementHash", &DeviceBinding::placement_hash),
-      field(3, "NodeID", &DeviceBinding::node_id), field(4, "Device", &DeviceBinding::device));
+      field(3, "NodeID", &DeviceBinding::node_id), field(4, "Device", &DeviceBinding::device),
+      field(5, "FormerName", &DeviceBinding::former_name, since(14)));
   bool operator==(const DeviceBinding&) const = default;
 };
 

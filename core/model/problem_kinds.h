@@ -97,6 +97,8 @@ inline constexpr Kind kKinds[] = {
     {"job-overdue", kTables, "a scheduled job has not started"},
     {"job-overrun", kTables, "a job still runs when its next run is due"},
     {"clock-not-set", kTables, "a scheduled job waits, because the leader has no time"},
+    {"data-unseen", kTables,
+     "a service mounts a path in which another service writes on another board"},
     {"device-missing", kTables, "a task runs, but a device that it names has gone"},
     {"device-duplicate", kTables, "a device name that should be unique is on two boards"},
     {"volume-missing", kTables, "a volume or a host directory is no longer on its board"},

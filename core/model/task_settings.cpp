@@ -152,6 +152,10 @@ Status apply_task_setting(std::string_view name, std::string_view value, TaskSet
     ES_TRY(settings.shm_bytes, parse_size(value));
     // For a tmpfs, 0 means no limit.
     if (settings.shm_bytes == 0) return invalid("use a size above 0, such as 128m");
+  } else if (name == kMemorySwapLabel) {
+    const Result<int64_t> bytes = value == "-1" ? Result<int64_t>(-1) : parse_size(value);
+    if (!bytes.ok()) return invalid("use a size for memory and swap together, such as 1g, or -1");
+    settings.memory_and_swap_bytes = *bytes;
   } else if (name == kNetworkModeLabel) {
     const bool names_service = value.starts_with(kServiceNetworkPrefix) &&
                                is_service_name(value.substr(kServiceNetworkPrefix.size()));
@@ -200,9 +204,9 @@ Status check_task_setting(std::string_view name, std::string_view value) {
 TaskSettings task_settings_of(const Labels& labels) {
   TaskSettings settings;
   if (labels.empty()) return settings;
-  for (const char* name :
-       {kDevicesLabel, kSharedDevicesLabel, kDeviceRulesLabel, kGroupAddLabel, kPrivilegedLabel,
-        kPidLabel, kIpcLabel, kShmSizeLabel, kSecurityOptLabel, kCreateHostPathsLabel}) {
+  for (const char* name : {kDevicesLabel, kSharedDevicesLabel, kDeviceRulesLabel, kGroupAddLabel,
+                           kPrivilegedLabel, kPidLabel, kIpcLabel, kShmSizeLabel, kMemorySwapLabel,
+                           kSecurityOptLabel, kCreateHostPathsLabel}) {
     const auto label = labels.find(name);
     if (label == labels.end()) continue;
     TaskSettings changed = settings;

@@ -27,6 +27,7 @@ constexpr const char* kPrivilegedLabel = "edgeswarm.privileged";            // "
 constexpr const char* kPidLabel = "edgeswarm.pid";                          // "host"
 constexpr const char* kIpcLabel = "edgeswarm.ipc";  // "host", "private", "shareable", "none"
 constexpr const char* kShmSizeLabel = "edgeswarm.shm-size";          // "128m"
+constexpr const char* kMemorySwapLabel = "edgeswarm.memswap-limit";  // "1g", "-1"
 constexpr const char* kSecurityOptLabel = "edgeswarm.security-opt";  // "seccomp=unconfined"
 // "host", "none", or kServiceNetworkPrefix and the name of a service.
 constexpr const char* kNetworkModeLabel = "edgeswarm.network-mode";
@@ -75,6 +76,8 @@ struct TaskSettings {
   bool host_pid = false;  // the node's PID namespace
   IpcMode ipc = IpcMode::kPrivate;
   int64_t shm_bytes = 64 << 20;  // the size of /dev/shm
+  // For a task with a limit of memory: that and its swap together. -1: any; 0: it gets no swap.
+  int64_t memory_and_swap_bytes = 0;
   bool no_new_privileges = false;
   bool seccomp_unconfined = false;
   bool system_paths_unconfined = false;  // nothing in /proc and /sys is masked or read-only

@@ -76,6 +76,7 @@ void remove_name_suffixes(state::Draft& draft, const state::Liveness& liveness) 
       continue;
     Node node = *known;
     node.description.hostname = std::exchange(node.description.wanted_name, {});
+    node.is_spare = node.is_succeeded = false;
     draft.put(std::move(node));
   }
 }

@@ -38,6 +38,7 @@ Candidate committed_candidate(const state::Draft& draft, const state::Ref<Node>&
                               NodeState state) {
   Candidate candidate{node, state, state::allocatable(*node), &draft.base().usage_of(node->id), {}};
   state::subtract(candidate.free, candidate.committed->reserved);
+  candidate.cluster = draft.cluster();
   for (const state::Ref<VolumeCopy>& listed : draft.base().copies_mirrored_on(node->id)) {
     state::Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
     if (!copy || copy->state == CopyState::kAbandoned)

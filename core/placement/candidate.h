@@ -38,6 +38,7 @@ struct Candidate {
   bool is_isolated = false;    // see state::is_isolated()
   // For the slots that would fail over to the node, or are about to start on it again.
   std::vector<Standby> standby = {};
+  state::Ref<Cluster> cluster = {};  // for the peaks of services
 
   // Returns `free` without what is kept for other slots than that of the task.
   Resources free_for(const Task& task) const;
@@ -56,7 +57,8 @@ struct Candidate {
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
   int64_t expected_memory_bytes() const {
-    return committed->expected_memory_bytes + drafted.expected_memory_bytes;
+    return committed->expected_memory_bytes(cluster.get()) +
+           drafted.expected_memory_bytes(cluster.get());
   }
   int64_t disconnected_count() const {
     return committed->disconnected_count + drafted.disconnected_count;

@@ -8,6 +8,7 @@
 #include "core/model/limits.h"
 #include "core/model/task_volumes.h"
 #include "core/placement/filter.h"
+#include "core/placement/shared_data.h"
 #include "core/state/affinity.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
@@ -22,19 +23,11 @@ using state::Ref;
 // Bounds the work for one placement. Further services follow their own volumes, as without a group.
 constexpr size_t kMaxGroupServices = 64;
 
-bool may_be_grouped(const state::Draft& draft, const Service& service) {
+// Returns true if the service must be with its data, whatever its defaults are.
+bool is_tied_by_data(const state::Draft& draft, const Service& service) {
   const auto& replicated = service.spec.mode.replicated;
   return is_guest(*service.spec.task) || (replicated && state::has_affinity(draft, service.spec)) ||
          (state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1));
-}
-
-bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>& second) {
-  return std::ranges::any_of(first, [&](const BindSource& a) {
-    return std::ranges::any_of(second, [&](const BindSource& b) {
-      return (a.is_written || b.is_written) &&
-             (is_within(a.path, b.path) || is_within(b.path, a.path));
-    });
-  });
 }
 
 // An affinity ties services together as a volume does.
@@ -45,19 +38,37 @@ std::vector<BindSource> ties_of(const state::Draft& draft, state::NamedSpec serv
   return all;
 }
 
-// Returns the other services of the group, and adds all their data to `data`.
-std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId own,
-                                          std::vector<BindSource>& data) {
-  std::vector<Ref<Service>> group;
-  for (size_t known = SIZE_MAX; std::exchange(known, group.size()) != group.size();) {
+struct Group {
+  std::vector<Ref<Service>> others;
+  std::vector<BindSource> ties;    // of all, by ties_of()
+  std::vector<BindSource> places;  // of all, by shared_places()
+};
+
+Group group_of(const state::Draft& draft, const Service& service, const Task& task) {
+  Group group{{}, {}, shared_places(service, *task.spec)};
+  if (is_tied_by_data(draft, service)) group.ties = ties_of(draft, task);
+  if (group.ties.empty() && group.places.empty()) return group;
+  std::vector<Ref<Service>>& others = group.others;
+  for (size_t known = SIZE_MAX; std::exchange(known, others.size()) != others.size();) {
     for (const Ref<Service>& other : draft.services()) {
-      if (other->id == own || group.size() == kMaxGroupServices || !may_be_grouped(draft, *other) ||
-          std::ranges::count(group, other) > 0)
+      if (other->id == service.id || others.size() == kMaxGroupServices ||
+          std::ranges::contains(others, other))
         continue;
-      const std::vector<BindSource> theirs = ties_of(draft, other->spec);
-      if (!overlap(data, theirs)) continue;
-      group.push_back(other);
-      data.insert(data.end(), theirs.begin(), theirs.end());
+      std::vector<BindSource> ties =
+          is_tied_by_data(draft, *other) ? ties_of(draft, other->spec) : std::vector<BindSource>();
+      std::vector<BindSource> places = shared_places(*other, *other->spec.task);
+      const auto is_linked = [&] {
+        return overlap(group.ties, ties) || overlap(group.places, places);
+      };
+      // Services that are pinned to different boards each mean the directories of their own board.
+      if (is_linked() && are_pinned_apart(draft, *task.spec, *other->spec.task)) {
+        places.clear();
+        std::erase_if(ties, [](const BindSource& one) { return one.path.starts_with('/'); });
+      }
+      if (!is_linked()) continue;
+      others.push_back(other);
+      group.ties.append_range(ties);
+      group.places.append_range(places);
     }
   }
   return group;
@@ -192,11 +203,9 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
   if (!service || candidates.all().size() < 2) return {};
   if (std::string why = keep_with_future_guests(draft, task, candidates, passing); !why.empty())
     return why;
-  if (!may_be_grouped(draft, *service)) return {};
-  std::vector<BindSource> data = ties_of(draft, task);
-  const std::vector<Ref<Service>> group =
-      data.empty() ? std::vector<Ref<Service>>() : others_in_group(draft, service->id, data);
-  if (group.empty() && !state::has_affinity(draft, task)) return {};
+  const auto [group, data, places] = group_of(draft, *service, task);
+  if (group.empty() && !(is_tied_by_data(draft, *service) && state::has_affinity(draft, task)))
+    return {};
 
   // A node that takes no tasks holds nobody else, or a release would not free a slot.
   std::set<size_t> homes;
@@ -214,6 +223,13 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
   for (const Ref<Service>& other : group) {
     if (names.size() < 4) names.push_back(other->spec.name);
     for (const Ref<Task>& one : draft.tasks_of_service(other->id)) {
+      if (state::holds_reservation(*one) && one->desired_state <= TaskState::kComplete)
+        add_home(one->node_id);
+    }
+  }
+  // The first replica of a reader chooses for the others, and for a writer that is yet to come.
+  if (homes.empty() && !is_tied_by_data(draft, *service)) {
+    for (const Ref<Task>& one : draft.tasks_of_service(service->id)) {
       if (state::holds_reservation(*one) && one->desired_state <= TaskState::kComplete)
         add_home(one->node_id);
     }
@@ -243,12 +259,11 @@ bool shares_data(const TaskSpec& first, const TaskSpec& second) {
 }
 
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task) {
-  std::vector<BindSource> sources = bind_sources(*task.spec);
-  std::vector<BindSource> data = ties_of(draft, task);
+  std::vector<BindSource> sources = host_paths_of(*task.spec);
   const Ref<Service> service = draft.service(task.service_id);
-  if (data.empty() || !service || !may_be_grouped(draft, *service)) return sources;
-  for (const Ref<Service>& other : others_in_group(draft, service->id, data))
-    std::ranges::move(bind_sources(*other->spec.task), std::back_inserter(sources));
+  if (!service) return sources;
+  for (const Ref<Service>& other : group_of(draft, *service, task).others)
+    sources.append_range(host_paths_of(*other->spec.task));
   return sources;
 }
 

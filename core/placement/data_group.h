@@ -1,8 +1,8 @@
 #pragma once
 // DataGroup: the services that share data with one service, directly or through others. They must
 // run on one node, so the first of them chooses it for all
-// (docs/internals/design/volumes.md#bindings). Services with several replicas have a copy on each
-// node, and are in no group unless they have an affinity.
+// (docs/internals/design/volumes.md#bindings). Without Compose's defaults, services with several
+// replicas have a copy on each node, and are in no group unless they have an affinity.
 
 #include <string>
 #include <vector>
@@ -23,7 +23,7 @@ bool shares_data(const TaskSpec& first, const TaskSpec& second);
 // Returns the newest task of the service that has left anonymous volumes on its node; null if none has.
 state::Ref<Task> task_with_kept_volumes(const state::Draft& draft, ServiceId service);
 
-// Returns the bind sources of the task and of its group.
+// Returns the host paths of the task and of its group.
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task);
 
 }  // namespace es::placement

@@ -46,8 +46,10 @@ DeviceConstraint device_constraint_of(const state::Draft& draft, const Task& tas
   constraint.devices = devices_of(*task.spec);
   if (constraint.devices.empty()) return constraint;
   if (const state::Ref<Service> service = draft.service(task.service_id)) {
-    if (const DeviceBinding* binding = state::device_binding_of(*service, task))
+    if (const DeviceBinding* binding = state::device_binding_of(*service, task)) {
       constraint.binding = *binding;
+      constraint.binding->node_id = state::wired_node(draft, *binding);
+    }
     constraint.last_node = state::last_bound_node(*service, task);
   }
   for (const state::Ref<Node>& node : draft.nodes()) {

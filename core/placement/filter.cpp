@@ -192,24 +192,36 @@ std::string why_ineligible(Filter failed, const Request& request, const Candidat
   return kFilters[static_cast<size_t>(failed)].fault + (" service " + request.task.service_name);
 }
 
+int64_t Resource::amount_in(const Resources& all) const {
+  if (kind != Kind::kGeneric) return kind == Kind::kMemory ? all.memory_bytes : all.cpu_nano;
+  const auto found = all.generic.find(name);
+  return found == all.generic.end() ? 0 : found->second;
+}
+
+std::string Resource::text(int64_t amount) const {
+  amount = std::max<int64_t>(amount, 0);
+  if (kind == Kind::kMemory) return human_memory(static_cast<uint64_t>(amount));
+  return kind == Kind::kCpu ? std::to_string(amount / 10'000'000) + " %" : std::to_string(amount);
+}
+
+Resource short_resource(const Resources& wanted, const Resources& free) {
+  if (wanted.memory_bytes > std::max<int64_t>(free.memory_bytes, 0)) return {};
+  for (const auto& [name, count] : wanted.generic) {
+    Resource generic{Resource::Kind::kGeneric, name};
+    if (count > generic.amount_in(free)) return generic;
+  }
+  return {Resource::Kind::kCpu};
+}
+
 static std::string shortage_text(const Resources& wanted, const Resources& free,
                                  const std::string& node) {
-  const auto text = [&](const std::string& reserved, const std::string& left) {
-    return "it reserves " + reserved + ", but " + node + " has " + left + " free";
-  };
-  const auto memory = [](int64_t bytes) {
-    return human_memory(static_cast<uint64_t>(std::max<int64_t>(bytes, 0)));
-  };
-  const auto cpus = [](int64_t nano) {
-    return std::to_string(std::max<int64_t>(nano, 0) / 10'000'000) + " %";
-  };
-  if (wanted.memory_bytes > std::max<int64_t>(free.memory_bytes, 0))
-    return text(memory(wanted.memory_bytes) + " of memory", memory(free.memory_bytes));
-  for (const auto& [kind, count] : wanted.generic) {
-    const int64_t left = free.generic.contains(kind) ? free.generic.at(kind) : 0;
-    if (count > left) return text(std::to_string(count) + " " + kind, std::to_string(left));
-  }
-  return text(cpus(wanted.cpu_nano) + " of a CPU", cpus(free.cpu_nano));
+  using enum Resource::Kind;
+  const Resource resource = short_resource(wanted, free);
+  const std::string noun = resource.kind == kMemory ? "of memory"
+                           : resource.kind == kCpu  ? "of a CPU"
+                                                    : resource.name;
+  return "it reserves " + resource.text(resource.amount_in(wanted)) + " " + noun + ", but " + node +
+         " has " + resource.text(resource.amount_in(free)) + " free";
 }
 
 std::string missing_resources(const Request& request, const Candidates& candidates) {

@@ -89,6 +89,20 @@ class FilterPipeline {
   std::array<size_t, kFilterCount> rejections_{};
 };
 
+// One of the things that a task can reserve.
+struct Resource {
+  enum class Kind : uint8_t { kMemory, kCpu, kGeneric };
+  Kind kind = Kind::kMemory;
+  std::string name = {};  // of a generic one
+
+  int64_t amount_in(const Resources& all) const;
+  // Returns "2GiB", "50 %" or "1".
+  std::string text(int64_t amount) const;
+};
+
+// Returns the resource that a refusal names. Pre: `wanted` does not fit into `free`.
+Resource short_resource(const Resources& wanted, const Resources& free);
+
 // Returns ": it reserves 2GiB of memory, but pi-1 has 512MiB free", about the node with the most free
 // memory among those that lack only resources. Empty if there is no such node.
 std::string missing_resources(const Request& request, const Candidates& candidates);

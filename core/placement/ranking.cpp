@@ -34,9 +34,10 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 }  // namespace
 
 MemoryLoad memory_load(const Task& task, const Candidate& node) {
-  return {node.node->description.resources.memory_bytes < task.spec->resources.limits.memory_bytes,
-          state::memory_share(
-              *node.node, node.expected_memory_bytes() + state::expected_memory_bytes(*task.spec))};
+  return {
+      node.node->description.resources.memory_bytes < task.spec->resources.limits.memory_bytes,
+      state::memory_share(*node.node, node.expected_memory_bytes() +
+                                          state::expected_memory_bytes(task, node.cluster.get()))};
 }
 
 std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all,

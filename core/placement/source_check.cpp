@@ -47,21 +47,23 @@ bool SourceCheck::awaits_report() const {
 
 // A source that only lacks its disk counts half: it belongs on that node, and would be created on
 // the card of another. A written source that the node has not reported counts a quarter: it ties the
-// task only with the report, and the node may be lost before that.
+// task only with the report, and the node may be lost before that. An empty directory counts an eighth: it
+// may be the mere mount point of a disk that is on another node.
 void SourceCheck::prefer(std::vector<size_t>& passing) const {
   if (passing.size() < 2) return;
-  for (const auto& sources : {bind_sources(*task_.spec), sources_of_group(draft_, task_)}) {
+  for (const auto& sources : {host_paths_of(*task_.spec), sources_of_group(draft_, task_)}) {
     if (sources.empty()) continue;
     const auto missing_on = [&](size_t i) {
-      int quarters = 0;
+      int eighths = 0;
       for (const BindSource& source : sources) {
         const HostPath* const found =
             find_path(liveness_.paths_of(candidates_.all()[i].node->id), source.path);
         if (found != nullptr && found->kind == HostPathKind::kMissing)
-          quarters += found->lacks_disk ? 2 : 4;
-        if (found == nullptr && source.is_written) ++quarters;
+          eighths += found->lacks_disk ? 4 : 8;
+        if (found == nullptr && source.is_written) eighths += 2;
+        if (found != nullptr && found->is_empty) ++eighths;
       }
-      return quarters;
+      return eighths;
     };
     const auto fewest = missing_on(*std::ranges::min_element(passing, {}, missing_on));
     std::erase_if(passing, [&](size_t i) { return missing_on(i) > fewest; });

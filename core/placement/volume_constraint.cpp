@@ -269,16 +269,26 @@ void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& con
   }
   Copies common = filtered(constraint.copies,
                            [&](const VolumeCopy& copy) { return has_node(copies, copy.node_id); });
-  if (common.empty()) {
-    constraint.conflict = {
-        location_of(draft, constraint.copies) + ", but " + location_of(draft, copies) +
-            "; bring them together with `edgeswarm volume move`, or as a last resort, lose all "
-            "data of one with `edgeswarm volume abandon`",
-        "edgeswarm volume move " + copies.front()->name + " " +
-            state::hostname_of(draft, *constraint.copies.front())};
-  } else {
+  if (!common.empty()) {
     constraint.copies = std::move(common);
+    return;
   }
+  const std::string where =
+      location_of(draft, constraint.copies) + ", but " + location_of(draft, copies);
+  Ref<VolumeCopy> moved = copies.front();
+  Ref<VolumeCopy> staying = constraint.copies.front();
+  if (moved->has_options && !staying->has_options) std::swap(moved, staying);
+  const std::string& target = state::hostname_of(draft, *staying);
+  // Neither a directory nor a volume with options can move.
+  constraint.conflict =
+      moved->has_options
+          ? PendingReason::advising(
+                where + "; copy the files of " + moved->name + " to " + target + ", and then run",
+                "edgeswarm volume abandon " + moved->name)
+          : PendingReason{where +
+                              "; bring them together with `edgeswarm volume move`, or as a last "
+                              "resort, lose all data of one with `edgeswarm volume abandon`",
+                          "edgeswarm volume move " + moved->name + " " + target};
 }
 
 }  // namespace

@@ -112,6 +112,13 @@ struct ContainerStarted {
 struct ContainerStartFailed {
   std::string reason;  // one sentence, with the runtime's message
 };
+// What the kernel has counted for a container. 0: unknown.
+struct ContainerUse {
+  int64_t used_bytes = 0;         // what the kernel cannot drop, also in swap
+  int64_t cached_bytes = 0;       // what it can
+  int64_t max_charged_bytes = 0;  // the most that both have ever been together
+  int64_t cpu_ns = 0;
+};
 struct ContainerExited {
   int64_t exit_code = 0;  // 128 + signal if a signal ended it
   int signal = 0;         // 0: none
@@ -125,6 +132,7 @@ struct ContainerExited {
   // kDataCheckTimeout.
   bool is_data_unchanged = false;
   bool has_passed_deadline = false;  // SIGKILL has ended it; see Runtime::fence_volumes().
+  ContainerUse use = {};
 };
 using ContainerEvent = std::variant<ContainerStarted, ContainerStartFailed, ContainerExited>;
 

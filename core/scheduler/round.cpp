@@ -77,6 +77,7 @@ void Round::discount_prefetches(ServiceId id) {
 void Round::sort_by_priority(std::vector<Waiting>& tasks,
                              const state::Successors& successors) const {
   const auto vacated = vacated_slots(draft_, liveness_);
+  const Ref<Cluster> cluster = draft_.cluster();
   using Priority = std::tuple<bool, bool, bool, bool, int64_t, int64_t>;
   std::vector<std::pair<Priority, Waiting>> ranked;
   std::ranges::sort(tasks, {}, [](const Waiting& one) {
@@ -93,10 +94,11 @@ void Round::sort_by_priority(std::vector<Waiting>& tasks,
         std::ranges::none_of(candidates_.all(), [&](const placement::Candidate& node) {
           return node.count_of(task.service_id) > 0;
         });
-    ranked.push_back({{!returns, !returns && !successors.contains({task.service_id, task.id}),
-                       !one.has_one_node, !is_first, -state::expected_memory_bytes(*task.spec),
-                       -task.spec->resources.reservations.cpu_nano},
-                      std::move(one)});
+    ranked.push_back(
+        {{!returns, !returns && !successors.contains({task.service_id, task.id}), !one.has_one_node,
+          !is_first, -state::expected_memory_bytes(task, cluster.get()),
+          -task.spec->resources.reservations.cpu_nano},
+         std::move(one)});
   }
   std::ranges::stable_sort(ranked, {}, &std::pair<Priority, Waiting>::first);
   for (size_t i = 0; i < ranked.size(); ++i) tasks[i] = std::move(ranked[i].second);

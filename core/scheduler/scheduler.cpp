@@ -40,7 +40,7 @@ void Scheduler::track(const state::Altered<Service>& service) {
   if (placement::may_change_kept_room(service)) needs_resync_ = true;
   if (!service.after) return;
   const TaskSpec& spec = *service.after->spec.task;
-  if ((names_devices(spec) || has_bind_sources(spec)) &&
+  if ((names_devices(spec) || has_host_paths(spec)) &&
       !(service.before && service.before->spec.task == service.after->spec.task))
     has_new_names_ = true;
 }

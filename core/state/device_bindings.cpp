@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/base/hash.h"
 
 namespace es::state {
@@ -82,6 +83,26 @@ void bind_devices(Draft& draft, const Task& task, const TaskSpec& spec) {
   });
   bound.device_bindings.push_back({slot, placement, task.node_id, plain->host});
   draft.put(std::move(bound));
+}
+
+void change_device_bindings(Draft& draft, NodeId node,
+                            const std::function<void(DeviceBinding&)>& change) {
+  for (const Ref<Service>& known : draft.services()) {
+    if (!std::ranges::contains(known->device_bindings, node, &DeviceBinding::node_id)) continue;
+    Service service = *known;
+    for (DeviceBinding& binding : service.device_bindings) {
+      if (binding.node_id == node) change(binding);
+    }
+    draft.put(std::move(service));
+  }
+}
+
+NodeId wired_node(const Draft& draft, const DeviceBinding& binding) {
+  if (binding.former_name.empty()) return binding.node_id;
+  for (const Ref<Node>& node : draft.nodes()) {
+    if (equal_ignoring_case(node->description.hostname, binding.former_name)) return node->id;
+  }
+  return binding.node_id;
 }
 
 }  // namespace es::state

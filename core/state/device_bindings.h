@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include <functional>
+
 #include "core/state/draft.h"
 
 namespace es::state {
@@ -20,5 +22,12 @@ NodeId last_bound_node(const Service& service, const Task& task);
 // Binds the task's slot to the task's node, for tasks with the placement and the devices of `spec`.
 // No effect for a global service, or if all these devices have an identity.
 void bind_devices(Draft& draft, const Task& task, const TaskSpec& spec);
+
+// Calls `change` for each binding to `node`, and writes the result.
+void change_device_bindings(Draft& draft, NodeId node,
+                            const std::function<void(DeviceBinding&)>& change);
+
+// Returns the binding's node or, if that has been removed, the node that has its name now.
+NodeId wired_node(const Draft& draft, const DeviceBinding& binding);
 
 }  // namespace es::state

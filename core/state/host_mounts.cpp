@@ -1,7 +1,6 @@
 #include "core/state/host_mounts.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <set>
 
@@ -15,26 +14,6 @@
 
 namespace es::state {
 namespace {
-
-// No backup has these, whatever a task does with them.
-bool is_system_file(const std::string& path) {
-  constexpr std::array<std::string_view, 12> kNames{
-      "/etc/debian_version", "/etc/fstab",     "/etc/group",      "/etc/hostname",
-      "/etc/hosts",          "/etc/localtime", "/etc/machine-id", "/etc/os-release",
-      "/etc/nsswitch.conf",  "/etc/passwd",    "/etc/timezone",   "/etc/resolv.conf"};
-  return is_system_path(path) || path.ends_with(".sock") || std::ranges::count(kNames, path) > 0;
-}
-
-// A new card has these, too. Other files in /etc, and those in /usr/local, may be the user's.
-bool is_in_system_directory(const std::string& path) {
-  constexpr std::array kTops{"/bin",         "/boot",          "/lib",
-                             "/lib64",       "/sbin",          "/usr",
-                             "/etc/pki",     "/etc/ssl/certs", "/etc/ca-certificates",
-                             "/var/lib/dbus"};
-  return path == "/etc" ||
-         (!is_within(path, "/usr/local") &&
-          std::ranges::any_of(kTops, [&](const char* top) { return is_within(path, top); }));
-}
 
 bool runs_on_each_node(const Service& service) {
   return service.spec.mode.global || service.spec.mode.global_job;

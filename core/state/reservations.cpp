@@ -28,6 +28,12 @@ int64_t expected_memory_bytes(const TaskSpec& spec) {
   return limit > 0 ? std::min(limit, kMaxCountedLimitBytes) : kWithoutLimitBytes;
 }
 
+int64_t expected_memory_bytes(const Task& task, const Cluster* cluster) {
+  const bool uses_peak = cluster != nullptr && task.spec->resources.reservations.memory_bytes <= 0;
+  const ServicePeak* const peak = uses_peak ? find_peak(cluster->peaks, task.service_id) : nullptr;
+  return peak != nullptr ? peak->memory_bytes : expected_memory_bytes(*task.spec);
+}
+
 int64_t memory_share(const Node& node, int64_t bytes) {
   return (bytes >> 10) * 1'000'000 /
          std::max<int64_t>(node.description.resources.memory_bytes >> 10, 1);

@@ -2,6 +2,7 @@
 // The resources that a node offers, and how much of them is reserved. The reservations on a node
 // never exceed what it offers (CONTRIBUTING.md#principles).
 
+#include "core/model/cluster.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
 
@@ -22,6 +23,9 @@ bool runs_tasks(const Node& node);
 // Returns the memory that a task counts as when nodes are ranked: its reservation; without one, its
 // limit, but at most 512 MiB; without either, 128 MiB. It never keeps a task from a node.
 int64_t expected_memory_bytes(const TaskSpec& spec);
+// The same, but without a reservation, the recorded peak of the task's service comes first.
+// `cluster` may be null.
+int64_t expected_memory_bytes(const Task& task, const Cluster* cluster);
 // Returns `bytes` in millionths of the memory that the node offers. It may be more than the whole.
 int64_t memory_share(const Node& node, int64_t bytes);
 

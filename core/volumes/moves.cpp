@@ -19,8 +19,9 @@ Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liv
     return std::tuple(
         failures.contains(node.id) ? failures.at(node.id) : 0,
         copies.front()->mirror_on(node.id) == nullptr, node.description.board.is_impaired(),
-        state::memory_share(node, draft.base().usage_of(node.id).expected_memory_bytes +
-                                      state::expected_memory_bytes({})),
+        state::memory_share(
+            node, draft.base().usage_of(node.id).expected_memory_bytes(draft.cluster().get()) +
+                      state::expected_memory_bytes({})),
         node.meta.created_index);
   };
   const OwnerCheck owners(draft, liveness, copies);

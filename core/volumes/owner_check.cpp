@@ -72,8 +72,10 @@ NodeId OwnerCheck::best_of(const std::vector<NodeId>& nodes) const {
   std::vector<size_t> indexes;
   indexes.reserve(nodes.size());
   for (const NodeId node : nodes) indexes.push_back(*candidates.index_of(node));
-  const auto largest = std::ranges::max_element(
-      tasks_, {}, [](const Task& one) { return state::expected_memory_bytes(*one.spec); });
+  const auto largest =
+      std::ranges::max_element(tasks_, {}, [cluster = nodes_->draft().cluster()](const Task& one) {
+        return state::expected_memory_bytes(one, cluster.get());
+      });
   const size_t best =
       placement::best_candidate(largest == tasks_.end() ? Task() : *largest, candidates.all(),
                                 indexes, [](NodeId) { return size_t{0}; });

@@ -1,7 +1,7 @@
 #pragma once
 // ProblemHistory: the recent problems and events of a cluster, and which receivers have been told.
-// Managers exchange it directly, because it must change without a quorum, and must not wear the
-// cards. Two copies can be merged in any order (core/alerting/problem_tracker.h).
+// Managers exchange it directly, because it must change without a quorum, and must cause no
+// commits. Two copies can be merged in any order (core/alerting/problem_tracker.h).
 
 #include <array>
 #include <cstdint>
@@ -19,6 +19,9 @@ namespace es::wire {
 constexpr size_t kMaxProblemRecords = 100;
 constexpr size_t kMaxProblemTextBytes = 400;  // of the cause; the name and the command have half
 constexpr size_t kMaxDeliveries = 16;  // twice kMaxAlertReceivers, for those that were removed
+
+// The kind of an event that records a command of a user.
+constexpr const char* kCommandKind = "command";
 
 enum class RecordLevel : uint8_t { kEvent = 0, kWarning = 1, kError = 2 };
 constexpr auto enum_names(RecordLevel) {

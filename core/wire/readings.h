@@ -49,6 +49,39 @@ struct TaskReadings {
   bool operator==(const TaskReadings&) const = default;
 };
 
+constexpr size_t kMaxTaskPeaks = 256;
+
+// The most that a task has recently used. A job's last task on a node is reported after its end, too.
+struct TaskPeak {
+  TaskId task;
+  int64_t memory_bytes = 0;  // without the cache that the kernel could drop
+  // The same without what may be a leak. For a job, it is the most of its last runs.
+  int64_t needed_bytes = 0;
+  int64_t cpu_nano = 0;     // in the busiest minute
+  int64_t observed_ns = 0;  // for how long the node has watched it
+
+  static constexpr auto kFields = field_list(
+      field(1, "Task", &TaskPeak::task), field(2, "MemoryBytes", &TaskPeak::memory_bytes),
+      field(3, "NeededBytes", &TaskPeak::needed_bytes), field(4, "NanoCPUs", &TaskPeak::cpu_nano),
+      field(5, "ObservedNanoseconds", &TaskPeak::observed_ns));
+  bool operator==(const TaskPeak&) const = default;
+};
+
+// The highest of a node's readings in the last day. A value is absent if it is unknown.
+struct DayPeaks {
+  std::optional<int64_t> cpu_permille = {};
+  std::optional<int64_t> memory_permille = {};
+  std::optional<int64_t> disk_permille = {};
+  std::optional<int64_t> temperature_decicelsius = {};
+
+  static constexpr auto kFields =
+      field_list(field(1, "CPUPermille", &DayPeaks::cpu_permille),
+                 field(2, "MemoryPermille", &DayPeaks::memory_permille),
+                 field(3, "DiskPermille", &DayPeaks::disk_permille),
+                 field(4, "TemperatureDecicelsius", &DayPeaks::temperature_decicelsius));
+  bool operator==(const DayPeaks&) const = default;
+};
+
 // The node that has a mirror knows its age, and the owner of the volume knows why passes fail.
 struct MirrorReadings {
   VolumeMirrorId id;
@@ -230,6 +263,8 @@ struct NodeReadings {
   // The directory in which a former manager keeps the state from before a restore; empty: none.
   std::string superseded_state = {};
   HostPaths host_paths = {};  // The sources of the services' bind mounts; only with the tasks.
+  std::vector<TaskPeak> task_peaks = {};   // only with the tasks
+  std::optional<DayPeaks> day_peaks = {};  // only with the tasks
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -259,6 +294,8 @@ struct NodeReadings {
       field(38, "DamagedImages", &NodeReadings::damaged_images),
       field(39, "SupersededState", &NodeReadings::superseded_state),
       field(42, "HostPaths", &NodeReadings::host_paths),
+      field(43, "TaskPeaks", &NodeReadings::task_peaks),
+      field(44, "DayPeaks", &NodeReadings::day_peaks),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

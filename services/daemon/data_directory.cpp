@@ -11,6 +11,7 @@
 
 #include "core/node/local_node.h"
 #include "core/wire/codec.h"
+#include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -76,6 +77,8 @@ Result<ports::Loaded> DataDirectory::open_store() {
   const bool is_new_key = !vault_.has_data_key();
   ES_TRY(aead_, vault_.data_key(!was_made));
   store::StoreOptions options = store_options(settings_.store_dir(), *aead_);
+  // Raft waits for each write.
+  options.on_thread_start = [] { cgroup::prefer_this_thread(cgroup::detect()); };
   options.before_open = [this]() -> Status {
     ES_CHECK(renewal_.finish());
     ES_TRY(aead_, vault_.data_key(false));

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/loop/signal_watch.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
@@ -57,6 +58,7 @@ Result<int> run(config::Settings options, std::string_view shim) {
     log.warn("keys and secrets can be swapped out", {{"error", locked.error()}});
   crypto::Secret unlock_key = take_unlock_key();
   if (!trial_feature_level() && !supervise_trial(options, unlock_key.view(), log)) return 0;
+  cgroup::prefer_this_thread(cgroup::detect());
   std::optional<Successor> successor;
   loop::Loop loop;
   {

@@ -12,6 +12,7 @@ from .terminal import say
 
 SETTLE_S = 75  # a node saves its networks a minute after their last change (kNetworkSaveDelay)
 MAX_DOWNLOAD_S = 10
+MAX_COMMITS_S = 20
 MIN_MBIT_PER_S = 1  # even poor Wi-Fi has more; a link that loses large packets has less
 
 
@@ -47,6 +48,19 @@ def memory_limit(cluster, board):
     if int(cluster.in_task(board, "allocate", beyond_mib)) != signal.SIGKILL:
         raise Failed(f"a task with a limit of {MEMORY_LIMIT_MIB} MiB can use {beyond_mib} MiB")
     return f"with a limit of {MEMORY_LIMIT_MIB} MiB, a process gets {within_mib} MiB, and is killed before {beyond_mib} MiB"
+
+
+def card_queue(cluster, board):
+    script = f"duration_s={min(cluster.options.duration, MAX_COMMITS_S)}\n{script_text('card_queue.sh')}"
+    values = values_of(board.run("the commits beside a writer", script))
+    if not values:
+        raise NotTested("the data directory is on no SD card with a short queue")
+    (short_s, short_mb), (long_s, long_mb) = (map(float, values[name].split()) for name in ("short", "long"))
+    text = (f"nine of ten commits take {short_s:.2f} s beside a writer of {short_mb:.1f} MB/s; "
+            f"with the kernel's queue, {long_s:.2f} s beside {long_mb:.1f} MB/s")
+    if short_s > long_s or short_mb < long_mb / 2:
+        raise Failed(f"{text}; set `card-queue = no` for such cards")
+    return text
 
 
 def packed_layers(_, board):

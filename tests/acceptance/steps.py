@@ -35,6 +35,7 @@ STEPS = (
     Step("card's writes at idle", hardware.card_writes, per_board=True),
     Step("daemon's writes at idle", hardware.daemon_writes, per_board=True),
     Step("memory limit", hardware.memory_limit, per_board=True),
+    Step("card's queue", hardware.card_queue, per_board=True),
     Step("reboot", outages.reboot, is_needed=True),
     Step("failover", outages.failover),
     Step("floating address", outages.floating_address),

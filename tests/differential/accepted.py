@@ -35,6 +35,9 @@ ROWS = (
     Row(r"running after crash: 0 \| [12]",
         "Without `restart`, a program that fails is started again.", 'Nobody is on site to start it. `restart: "no"` prevents this.',
         lambda one: "restart" not in one.keys),
+    Row(r"swap",
+        "A service with `mem_limit` gets no swap without `memswap_limit`, nor on a board that swaps to an SD card. "
+        "Docker gives it as much swap as memory.", "Swap wears a card out."),
     Row(r"lookup on the first board: 200 \| (200, )?404|lookup by name: 200 \| 200, 404",
         "Docker's client finds a container only on the board that runs it.",
         "The API of containers is that of one node, as in Swarm. `edgeswarm exec` reaches all boards."),

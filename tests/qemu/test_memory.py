@@ -71,6 +71,14 @@ def test_idle_pages(board, sizes_mib):
     board.wait_processes(f"/files/load idle {sizes_mib}", 0)
 
 
+def test_limits_end_with_the_daemon(board):
+    limits = "cat /sys/fs/cgroup/edgeswarm/memory.high /sys/fs/cgroup/edgeswarm/memory.swap.max"
+    assert "max" not in board.sh(limits)
+    board.kill_daemon()
+    wait_for("the end of the limits", lambda: board.sh(limits).split() == ["max", "max"], interval=0.5)
+    board.start_daemon()
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_offender(board, kind):
     """The node ends the offender, and says so; the kernel kills nothing. Half of them have a reservation."""
@@ -89,6 +97,6 @@ def test_offender(board, kind):
         board.es("service", "rm", kind)
         board.wait_processes(f"/files/load {kind}", 0)
     print(f"{board.name}, {kind}: the longest request took {requests.longest_s:.2f} s")
-    assert any(f"it ended task {kind}.1" in cause for cause in causes), causes
+    assert any(f"it ended task {kind}.1" in cause and "it had grown by" in cause for cause in causes), causes
     assert board.processes("/files/load server") == database
     assert board.sh("grep oom_kill /proc/vmstat").split() == ["oom_kill", "0"]

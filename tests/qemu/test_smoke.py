@@ -54,7 +54,7 @@ def test_limits(board):
     board.es("service", "create", "-d", *SERVICE)
     (pid,) = board.wait_processes(TASK, 1)
     wanted = {"memory.max": 32 * MIB, "cpu.max": "50000 100000", "pids.max": 40,
-              "memory.low": 16 * MIB, "memory.min": 16 * MIB, "../memory.min": 16 * MIB, "cpu.weight": 10}
+              "memory.low": 16 * MIB, "memory.min": 16 * MIB, "../memory.min": 16 * MIB, "cpu.weight": 133}
     script = f"cd {board.cgroup_of(pid)} && grep -H '' {' '.join(wanted)}"
 
     def has_settings():
@@ -65,7 +65,7 @@ def test_limits(board):
 
 
 def test_cpu_shares(board):
-    """Under cgroup v2, a reservation holds against several tasks without one, and they get the rest.
+    """Under cgroup v2, a reservation holds against several tasks without one, and a program of the host.
 
     The board has one processor, of which `kept` has reserved a tenth, and `busy` half.
     """
@@ -76,13 +76,14 @@ def test_cpu_shares(board):
     (busy,) = board.wait_processes(spinners["busy"], 1)
     plain, _ = board.wait_processes(spinners["plain"], 2)
     assert board.sh(f"cat {board.cgroup_of(plain)}/cpu.weight") == "100"
-    usage = f"grep -h ^usage_usec {board.cgroup_of(busy)}/cpu.stat {board.cgroup_of(plain)}/../cpu.stat"
+    groups = (board.cgroup_of(busy), board.cgroup_of(plain), "/sys/fs/cgroup")
+    usage = "grep -h ^usage_usec " + " ".join(f"{group}/cpu.stat" for group in groups)
 
     def fair_share():
-        used = [int(word) for word in board.sh(f"{usage}; sleep 3; {usage}").split()[1::2]]
-        reserved, others = used[2] - used[0], used[3] - used[1]
-        assert 0.5 <= reserved / (reserved + others) <= 0.62, (reserved, others)
-        return reserved / (reserved + others)
+        used = [int(word) for word in board.sh(f"({usage}; sha256sum /dev/zero & sleep 3; {usage}; kill $!)").split()[1::2]]
+        reserved, unreserved, whole = (late - early for early, late in zip(used, used[3:]))
+        assert reserved / whole >= 0.5 and unreserved / whole >= 0.03, (reserved, unreserved, whole)
+        return reserved / whole
     print(f"the reserved task got {wait_for('the shares', fair_share, 30):.0%}")
     board.es("service", "rm", *spinners)
     wait_for("the end of both", lambda: not any(map(board.processes, spinners.values())), interval=0.5)

@@ -20,9 +20,9 @@ std::string DeviceInvariants::check(Board& board) {
     if (task.slot == 0 || task.job_iteration ||
         std::ranges::all_of(devices_of(*task.spec), is_portable, &DeviceMapping::host))
       continue;
-    const Run run{task.node_id, task.spec->placement.constraints};
+    const Run run{board.name(), task.spec->placement.constraints};
     const Run last = std::exchange(last_runs_[{task.service_id, task.slot}], run);
-    if (!last.node.empty() && last.node != run.node && last.constraints == run.constraints)
+    if (!last.board.empty() && last.board != run.board && last.constraints == run.constraints)
       return board.name() + " runs " + task.service_name + ", whose pins are on another board";
   }
   return {};

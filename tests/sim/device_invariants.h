@@ -17,7 +17,7 @@ class DeviceInvariants {
 
  private:
   struct Run {
-    NodeId node;
+    std::string board;  // A new card is a new node, but the wires stay.
     std::vector<std::string> constraints;
   };
   std::map<std::pair<ServiceId, uint64_t>, Run> last_runs_;  // by slot

@@ -154,6 +154,10 @@ void CertificateIssuer::write(Step& step, state::Draft& draft, Completions& comp
   if (!is_free.ok() && ticket.request.needs_own_name)
     return reply_to_join(step, ticket, is_free.error().message);
   orchestrator::claim_name(draft, ticket.node);
+  const bool has_manager_token =
+      ticket.node.spec.role == NodeRole::kManager || is_manager_candidate(ticket.node.spec.labels);
+  ticket.node.is_spare = has_manager_token && !ticket.node.description.wanted_name.empty() &&
+                         draft.base().feature_level() >= kSuccessionLevel;
   draft.put(ticket.node);
   const auto proposed = proposed_joins_.insert(proposed_joins_.end(), std::move(ticket));
   const auto done = [this, proposed](Step& later, const Status& written) {

@@ -96,6 +96,7 @@ void Leader::advance(Step& step) {
 void Leader::nodes_changed() {
   const auto cluster = replica_.tables().cluster();
   managers_.mark_dirty(*cluster);
+  succession_.mark_dirty(replica_.tables());
   upgrades_.mark_dirty(*cluster);
   const auto turn = replica_.tables().node(cluster->upgrade.node);
   const bool is_on_trial = turn && turn->description.upgrade.state == UpgradeState::kRunning;
@@ -122,7 +123,7 @@ void Leader::update_liveness(Step& step) {
 bool Leader::has_work(Instant now) const {
   return reconciler_.has_work(now) || commands_.has_work() || now >= sessions_.next_deadline() ||
          registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
-         upgrades_.has_work(now) || now >= reboots_.next_deadline() ||
+         succession_.has_work(now) || upgrades_.has_work(now) || now >= reboots_.next_deadline() ||
          now >= gossip_keys_.next_deadline();
 }
 
@@ -137,6 +138,7 @@ void Leader::begin_batch(Step& step) {
   certificates_.process(step, draft, completions);
   commands_.process(step, draft, completions);
   registrar_.remove_never_started(step, draft, liveness_.states());
+  succession_.process(step.now, draft, liveness_.states());
   orchestrator::remove_name_suffixes(draft, liveness_.states());
   // After the commands: if one of them removes a node, that node still knows the keys.
   gossip_keys_.process(step, draft);
@@ -162,7 +164,8 @@ Instant Leader::next_deadline() const {
   if (!proposer_.can_begin()) return next;
   return std::min({next, reconciler_.next_deadline(), registrar_.next_deadline(),
                    sessions_.next_deadline(), gossip_keys_.next_deadline(),
-                   managers_.next_deadline(), upgrades_.next_deadline(), reboots_.next_deadline()});
+                   managers_.next_deadline(), succession_.next_deadline(),
+                   upgrades_.next_deadline(), reboots_.next_deadline()});
 }
 
 }  // namespace es::node

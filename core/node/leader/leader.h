@@ -29,6 +29,7 @@
 #include "core/node/leader/reconciler.h"
 #include "core/node/leader/role_manager.h"
 #include "core/node/leader/session_server.h"
+#include "core/node/leader/succession.h"
 #include "core/node/leader/upgrade_controller.h"
 
 namespace es::node {
@@ -114,6 +115,7 @@ class Leader {
   Reconciler reconciler_;
   DecisionLog decisions_;
   ManagerReconciler managers_;
+  Succession succession_;
   UpgradeController upgrades_;
   RoleManager roles_{replica_};
   RebootController reboots_{replica_, liveness_, roles_};

@@ -378,6 +378,16 @@ struct PinImage {
   bool operator==(const PinImage&) const = default;
 };
 
+// Replaces Cluster::peaks. Errors: kPrecondition within kPeakWriteInterval of the last time.
+struct RecordPeaks {
+  static constexpr uint32_t kSince = 14;
+
+  std::vector<ServicePeak> peaks;
+
+  static constexpr auto kFields = field_list(field(1, "Peaks", &RecordPeaks::peaks));
+  bool operator==(const RecordPeaks&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
@@ -386,7 +396,7 @@ using LaterCommands =
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
                  RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode,
-                 PinImage, CreateSample>;
+                 PinImage, RecordPeaks, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
@@ -394,7 +404,7 @@ using LaterCommands =
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
                  RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, ReplaceLostNode,
-                 PinImage>;
+                 PinImage, RecordPeaks>;
 #endif
 
 using Command =

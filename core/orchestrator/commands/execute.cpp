@@ -29,11 +29,13 @@
 #include "core/orchestrator/image_pins.h"
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/one_off.h"
+#include "core/orchestrator/peaks.h"
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/revocation.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
+#include "core/state/device_bindings.h"
 #include "core/state/draft.h"
 #include "core/wire/codec.h"
 
@@ -191,6 +193,10 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
     draft.put(std::move(after));
   }
   forget_unbound_copies(draft, command.id);
+  if (draft.base().feature_level() >= kSuccessionLevel)
+    state::change_device_bindings(draft, command.id, [&](DeviceBinding& binding) {
+      binding.former_name = node->description.hostname;
+    });
   draft.remove(command.id);
   CommandResult result{command.id.to_string(), stranded_volumes(draft, command.id)};
   if (const auto cluster = draft.cluster();
@@ -402,7 +408,7 @@ Result<CommandResult> execute(const Command& command, state::Draft& draft,
   return dispatch(create_single_service, update_service, remove_service, submit_release,
                   roll_back_stack, stop_stack, run_one_off, move_volume, promote_volume,
                   update_volume, restore_volume, replace_lost_node, update_alerts, update_site,
-                  rebalance_service, pin_image);
+                  rebalance_service, pin_image, record_peaks);
 }
 
 }  // namespace es::orchestrator

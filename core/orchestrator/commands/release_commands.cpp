@@ -19,6 +19,7 @@
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/orchestrator/releases/stack_removal.h"
 #include "core/placement/data_group.h"
+#include "core/placement/shared_data.h"
 #include "core/state/affinity.h"
 #include "core/state/bounds.h"
 #include "core/state/constraint.h"
@@ -112,6 +113,17 @@ Status check_affinity(const Draft& scratch, const StackRelease& release) {
   return {};
 }
 
+// `scratch` has the services of the release.
+Status check_shared_data(const Draft& draft, const Draft& scratch, const StackRelease& requested) {
+  if (requested.restored_number != 0) return {};
+  const placement::SharedData data(scratch);
+  for (const ServiceSpec& spec : requested.services) {
+    if (const Ref<Service> service = scratch.service_by_name(spec.name))
+      ES_CHECK(data.check_new_mounts(draft.service_by_name(spec.name).get(), *service));
+  }
+  return {};
+}
+
 // Anonymous volumes cannot move, so a service that joins a group on another node would start empty.
 Status check_kept_volumes(const Draft& draft, const Draft& scratch, const ServiceSpec& spec,
                           std::vector<std::string>& warnings) {
@@ -181,7 +193,8 @@ Status check_no_second_writer(const Draft& draft, const CommandContext& context,
       const Ref<Service> known = draft.service_by_name(spec.name);
       const bool is_new = !known || (known->rollout && known->rollout->undo == UndoAction::kRemove);
       for (const Mount& mount : spec.task->container.mounts) {
-        if (!is_new || !writes_data_of(mount, *orphan->spec.task)) continue;
+        const bool has_no_task = spec.mode.replicated && slot_count_of(spec.mode) == 0;
+        if (!is_new || has_no_task || !writes_data_of(mount, *orphan->spec.task)) continue;
         return precondition(
             "the new service " + spec.name + " would write to " +
             (mount.is_volume() ? "volume " : "") + mount.source + " beside service " +
@@ -326,6 +339,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     ES_CHECK(check_no_second_writer(draft, context, release));
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
+    ES_CHECK(check_shared_data(draft, scratch, requested));
     for (const ServiceSpec& spec : release.services)
       ES_CHECK(check_kept_volumes(draft, scratch, spec, result.warnings));
     if (changes_nothing(earlier, release)) {

@@ -81,10 +81,10 @@ Status check_counts(const char* of, std::initializer_list<Count> counts) {
 }
 
 // Swarm's ^[a-zA-Z0-9]+(?:[a-zA-Z0-9-_]*[a-zA-Z0-9])?$: services are reached by their names.
-Status validate_name(const std::string& name) {
+Status validate_name(const std::string& name, std::string_view inner = "-_") {
   if (name.empty()) return invalid("meta: name must be provided");
   if (name.size() > kMaxNameLength) return invalid("meta: name must be 63 characters or fewer");
-  if (!is_word(name, "-_")) return invalid("name must be valid as a DNS name component");
+  if (!is_word(name, inner)) return invalid("name must be valid as a DNS name component");
   return {};
 }
 
@@ -330,7 +330,7 @@ Status validate(const NodeSpec& spec) {
 Status validate(const NetworkSpec& spec) {
   ES_CHECK(check_counts("a network", {{spec.labels.size(), kMaxLabels, "labels"},
                                       {spec.bridge_options.size(), kMaxLabels, "options"}}));
-  ES_CHECK(validate_name(spec.name));
+  ES_CHECK(validate_name(spec.name, "-_."));
   for (const char* predefined : {kBridgeNetwork, kHostNetwork, kNoNetwork, kIngressName}) {
     if (spec.name == predefined)
       return Error{Errc::kUnauthorized,

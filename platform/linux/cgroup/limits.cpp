@@ -17,19 +17,6 @@ int64_t scale(int64_t cpu_nano, int64_t per_cpu) {
 
 }  // namespace
 
-int64_t cpu_shares(int64_t reserved_cpu_nano) {
-  return std::clamp<int64_t>(scale(reserved_cpu_nano, 1024), 2, 262'144);
-}
-
-int64_t cpu_weight(int64_t reserved_cpu_nano) {
-  return std::clamp<int64_t>(scale(reserved_cpu_nano, 100), 1, 10'000);
-}
-
-int64_t unreserved_cpu_nano(int64_t cpu_count, int64_t reserved_cpu_nano) {
-  const int64_t machine_nano = cpu_count * kNanoPerCpu;
-  return std::clamp<int64_t>(machine_nano - reserved_cpu_nano, 0, machine_nano / 2);
-}
-
 int64_t cpu_quota_us(int64_t limit_cpu_nano) {
   ES_ASSERT(limit_cpu_nano > 0);
   return std::max<int64_t>(scale(limit_cpu_nano, kCpuPeriodUs), 1000);

@@ -1,8 +1,6 @@
 #pragma once
-// Converts reservations and limits to cgroup settings (CONTRIBUTING.md#principles). Reservations
-// become relative weights that add up to the whole machine. The scheduler never reserves more than
-// the machine has, so under load a task gets at least what it reserved. Tasks without a reservation
-// share one weight (docs/internals/design/tasks.md#resources).
+// Converts limits and reservations of memory to cgroup settings
+// (docs/internals/design/tasks.md#resources).
 
 #include <cstdint>
 
@@ -10,17 +8,6 @@ namespace es::cgroup {
 
 constexpr int64_t kNanoPerCpu = 1'000'000'000;
 constexpr int64_t kCpuPeriodUs = 100'000;  // the default of the kernel and of Docker
-
-// v1 cpu.shares: 1024 for one CPU, 2..262144.
-int64_t cpu_shares(int64_t reserved_cpu_nano);
-
-// v2 cpu.weight: 100 for one CPU, 1..10000.
-int64_t cpu_weight(int64_t reserved_cpu_nano);
-
-// What all tasks without a reservation weigh together: the CPU time that nobody has reserved, but
-// at most half of the machine. The kernel applies weights on each CPU separately. With more than
-// half, their threads would take from a single thread what it has reserved.
-int64_t unreserved_cpu_nano(int64_t cpu_count, int64_t reserved_cpu_nano);
 
 // CPU time per kCpuPeriodUs; the kernel refuses less than 1000. Pre: limit_cpu_nano > 0.
 int64_t cpu_quota_us(int64_t limit_cpu_nano);

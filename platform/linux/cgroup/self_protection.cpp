@@ -1,5 +1,8 @@
 #include "platform/linux/cgroup/self_protection.h"
 
+#include <sched.h>
+#include <sys/resource.h>
+
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 
@@ -39,6 +42,15 @@ std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
     refused.push_back("cannot reserve memory for the daemon in cgroup " + path);
   }
   return refused;
+}
+
+void prefer_this_thread(const Host& host) {
+  // This weighs as much as 28 ordinary threads.
+  constexpr int kControlNiceness = -15;
+  if (host.layout != Layout::kV2 || !host.has("cpu") || own_path("/proc/self").empty()) return;
+  const sched_param none{};
+  if (sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &none) == 0)
+    setpriority(PRIO_PROCESS, 0, kControlNiceness);  // on Linux, this affects only the thread
 }
 
 }  // namespace es::cgroup

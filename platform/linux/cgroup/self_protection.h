@@ -1,6 +1,6 @@
 #pragma once
-// Protects the daemon's own memory. The daemon keeps the reservations of all tasks, so it must be
-// killed last.
+// Protects the daemon's own memory and its control loop. The daemon keeps the reservations of all
+// tasks, so it must be killed last.
 
 #include <cstdint>
 #include <string>
@@ -20,5 +20,10 @@ constexpr int kDaemonOomScoreAdj = -900;
 // Tests give the directory of another process as `proc_self`.
 std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
                                         const std::string& proc_self = "/proc/self");
+
+// Puts the calling thread before the other threads and processes of the daemon's cgroup, and also before
+// those that it starts later. Does nothing if that would put it before the tasks, too, as without the
+// controller cpu of v2, or without CAP_SYS_NICE.
+void prefer_this_thread(const Host& host);
 
 }  // namespace es::cgroup

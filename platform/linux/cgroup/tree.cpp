@@ -6,10 +6,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <ranges>
 #include <set>
 
 #include "core/base/text.h"
-#include "platform/linux/cgroup/limits.h"
+#include "platform/linux/cgroup/cpu_weights.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -19,7 +20,7 @@ namespace es::cgroup {
 namespace {
 
 constexpr const char* kTaskControllers[] = {"cpu", "memory", "pids"};
-// The parent of the tasks without a CPU reservation. Idle ones leave its weight to the busy ones.
+// A running container cannot leave its cgroup, which holds its memory and its rules for devices.
 constexpr const char* kUnreserved = "unreserved";
 constexpr int kMaxDepth = 8;  // bounds the recursion into cgroups that a task has created
 
@@ -70,13 +71,9 @@ void kill_listed(const std::string& procs_file) {
 
 Tree::Tree(Host host, std::string parent) : host_(std::move(host)), parent_(std::move(parent)) {}
 
-std::string Tree::name_for(const std::string& task, int64_t reserved_cpu_nano) {
-  return reserved_cpu_nano > 0 ? task : kUnreserved + ("/" + task);
-}
-
 std::string Tree::directory(const std::string& hierarchy, const std::string& name) const {
   if (name.empty()) return hierarchy + parent_;
-  const std::string unreserved = hierarchy + task_path(name_for(name, 0));
+  const std::string unreserved = hierarchy + task_path(kUnreserved + ("/" + name));
   return os::exists(unreserved) ? unreserved : hierarchy + task_path(name);
 }
 
@@ -90,20 +87,45 @@ Status Tree::prepare(int64_t cpu_count) {
   cpu_count_ = cpu_count;
   if (host_.layout == Layout::kNone) return {};
   ES_CHECK(unified() ? prepare_v2() : prepare_v1());
-  set_memory_ceiling(0);  // that of a daemon that has crashed
-  return host_.has("cpu") ? set_cpu_weight("", cpu_count * kNanoPerCpu) : Status();
+  lift_memory_limits();  // those of a daemon that was killed together with its guard
+  return {};
 }
 
-Status Tree::set_cpu_weight(const std::string& name, int64_t cpu_nano) const {
-  return os::write_small_file(
+void Tree::set_cpu_weight(const std::string& name, int64_t weight) {
+  constexpr int64_t kDefaultShares = 1'024;
+  if (cpu_weights_[name] == weight) return;
+  const Status written = os::write_small_file(
       control_file("cpu", name, unified() ? "cpu.weight" : "cpu.shares"),
-      std::to_string(unified() ? cpu_weight(cpu_nano) : cpu_shares(cpu_nano)));
+      std::to_string(unified() ? weight : weight * kDefaultShares / kDefaultCpuWeight));
+  cpu_weights_[name] = written.ok() ? weight : 0;
+}
+
+void Tree::share_cpu(const std::map<std::string, int64_t>& reserved_nano) {
+  if (!host_.has("cpu")) return;
+  const CpuWeights weights =
+      cpu_weights(cpu_count_, std::ranges::to<std::vector>(std::views::values(reserved_nano)));
+  const std::set<std::string> grouped = directories_in(control_file("cpu", kUnreserved, ""));
+  int64_t group_weight = 0;
+  for (const auto& [name, weight] :
+       std::views::zip(std::views::keys(reserved_nano), weights.tasks)) {
+    set_cpu_weight(name, weight);
+    if (grouped.contains(name)) group_weight += weight;
+  }
+  if (group_weight > 0) set_cpu_weight(kUnreserved, std::min(group_weight, kMaxCpuWeight));
+  tree_weight_ = weights.tree;
+  yield_cpu(yields_cpu_);
+}
+
+void Tree::yield_cpu(bool yields) {
+  yields_cpu_ = yields;
+  if (tree_weight_ != 0)
+    set_cpu_weight("", yields ? cpu_weights(cpu_count_, {}).tree : tree_weight_);
 }
 
 Status Tree::prepare_v1() const {
   for (const char* name : kTaskControllers) {
     if (host_.has(name))
-      ES_CHECK(os::make_directories(directory(host_.controllers.at(name), kUnreserved), 0755));
+      ES_CHECK(os::make_directories(directory(host_.controllers.at(name), ""), 0755));
   }
   return {};
 }
@@ -117,10 +139,10 @@ Status Tree::enable_controllers(const std::string& path) const {
 }
 
 Status Tree::prepare_v2() const {
-  ES_CHECK(os::make_directories(directory(host_.unified, kUnreserved), 0755));
+  ES_CHECK(os::make_directories(directory(host_.unified, ""), 0755));
   // A cgroup can use a controller only if every cgroup above it enables it in
   // cgroup.subtree_control.
-  const std::string path = task_path(kUnreserved) + "/";
+  const std::string path = task_path("");
   for (size_t slash = 0; slash != path.npos; slash = path.find('/', slash + 1))
     ES_CHECK(enable_controllers(host_.unified + path.substr(0, slash)));
   return {};
@@ -137,24 +159,9 @@ std::string Tree::oom_events_file(const std::string& name) const {
 }
 
 void Tree::update_parents() const {
-  if (host_.has("cpu")) update_unreserved_weight();
   if (!unified() || !host_.has("memory")) return;
   update_memory_min(kUnreserved);
   update_memory_min("");
-}
-
-// The cgroups are the only record of the reservations that is also right after an adoption.
-void Tree::update_unreserved_weight() const {
-  const char* const file = unified() ? "/cpu.weight" : "/cpu.shares";
-  const int64_t per_cpu = unified() ? cpu_weight(kNanoPerCpu) : cpu_shares(kNanoPerCpu);
-  const std::string parent = control_file("cpu", "", "");
-  int64_t reserved_nano = 0;
-  for (const std::string& name : directories_in(parent)) {
-    if (name != kUnreserved && read_number(parent + name + "/cgroup.procs") != 0)
-      reserved_nano += read_number(parent + name + file) * kNanoPerCpu / per_cpu;
-  }
-  static_cast<void>(
-      set_cpu_weight(kUnreserved, unreserved_cpu_nano(cpu_count_, reserved_nano)).ok());
 }
 
 // The kernel ignores memory.min of a cgroup unless that of its parent covers it.
@@ -263,30 +270,62 @@ Memory Tree::memory(const std::string& name) const {
       unified() ? std::max<int64_t>(
                       memory.charged_bytes - memory.cached_bytes - stat["slab_reclaimable"], 0)
                 : stat["total_rss"] + stat["total_shmem"];
-  memory.swapped_bytes =
+  memory.swap_charged_bytes =
       unified() ? read_number(files + "memory.swap.current") : stat["total_swap"];
-  // These two lists have the heap and the files in memory, but no locked pages. In v2, a task with
-  // a limit gets no swap.
-  if (os::read_small_file(files + "memory.swap.max").value_or("") != "0\n")
-    memory.swappable_bytes = stat[prefix + "active_anon"] + stat[prefix + "inactive_anon"];
+  memory.swapped_bytes =
+      std::max<int64_t>(memory.swap_charged_bytes - (unified() ? stat["swapcached"] : 0), 0);
+  // These two lists have the heap and the files in memory, but no locked pages. A task may have
+  // no swap, or less than it could use.
+  memory.swappable_bytes = stat[prefix + "active_anon"] + stat[prefix + "inactive_anon"];
+  const std::string max_swap = os::read_small_file(files + "memory.swap.max").value_or("max");
+  if (!max_swap.starts_with("max")) {
+    const int64_t room_bytes = leading_number<int64_t>(max_swap) - memory.swap_charged_bytes;
+    memory.swappable_bytes = std::clamp<int64_t>(room_bytes, 0, memory.swappable_bytes);
+  }
   memory.oom_kills = read_counters(oom_events_file(name))["oom_kill"];
   return memory;
 }
 
-// Without O_NONBLOCK (Linux 6.16), the write reclaims what is above the new ceiling. That is little,
-// because the ceiling follows the free memory.
-bool Tree::set_memory_ceiling(int64_t bytes) const {
+// Before Linux 6.16, which honours O_NONBLOCK, the writer reclaims what is above the new ceiling. Swap
+// is closed meanwhile, so that it only drops caches, and never waits for a compression or a disk.
+bool Tree::limit_memory(int64_t ceiling_bytes, int64_t swap_bytes) const {
   if (!unified() || !host_.has("memory")) return false;
-  const auto file = os::open_file(control_file("memory", "", "memory.high"), O_WRONLY | O_NONBLOCK);
-  return file.ok() && os::write_all(file->get(), bytes == 0 ? "max" : std::to_string(bytes));
+  const auto set = [this](const char* name, int64_t bytes) {
+    const auto file = os::open_file(control_file("memory", "", name), O_WRONLY | O_NONBLOCK);
+    return file.ok() && os::write_all(file->get(), std::to_string(bytes));
+  };
+  if (read_number(control_file("memory", "", "memory.current")) > ceiling_bytes)
+    set("memory.swap.max", 0);
+  const bool is_set = set("memory.high", ceiling_bytes);
+  set("memory.swap.max", swap_bytes);
+  return is_set;
 }
 
-os::FileHandle Tree::open_memory_events() const {
+void Tree::lift_memory_limits() const {
+  for (const std::string& file : memory_limit_files())
+    static_cast<void>(os::write_small_file(file, "max").ok());
+}
+
+std::vector<std::string> Tree::memory_limit_files() const {
   if (!unified() || !host_.has("memory")) return {};
-  auto file = os::open_file(oom_events_file(""), O_RDONLY);
-  // Only a read ends the last event.
-  if (!file.ok() || !os::read_rest(file->get(), "", os::kSmallFileBytes).ok()) return {};
-  return std::move(*file);
+  return {control_file("memory", "", "memory.high"), control_file("memory", "", "memory.swap.max")};
+}
+
+std::string Tree::reclaim_file() const {
+  const std::string file = control_file("memory", "", "memory.reclaim");
+  return unified() && os::exists(file) ? file : "";
+}
+
+std::vector<os::FileHandle> Tree::open_memory_events() const {
+  std::vector<os::FileHandle> files;
+  if (!unified() || !host_.has("memory")) return files;
+  for (const char* name : {"memory.events", "memory.swap.events"}) {
+    auto file = os::open_file(control_file("memory", "", name), O_RDONLY);
+    // Only a read ends the last event.
+    if (file.ok() && os::read_rest(file->get(), "", os::kSmallFileBytes).ok())
+      files.push_back(std::move(*file));
+  }
+  return files;
 }
 
 std::vector<int> Tree::processes(const std::string& name) const {

@@ -1,7 +1,7 @@
 #pragma once
-// Tree: the cgroups of this node's tasks: /edgeswarm/<task id> with a CPU reservation, and
-// /edgeswarm/unreserved/<task id> without one. The runtime creates the cgroup of each task. The
-// tree creates their parents, and kills and removes the cgroups of tasks.
+// Tree: the cgroups of this node's tasks, /edgeswarm/<task id>. The runtime creates the cgroup of each
+// task. The tree creates their parent, weighs them, and kills and removes them. Containers that a
+// daemon below feature level 14 has started may be in /edgeswarm/unreserved, where it finds them, too.
 
 #include <cstdint>
 #include <map>
@@ -36,11 +36,12 @@ struct Usage {
 
 // The memory of a cgroup and those below it. 0: unknown.
 struct Memory {
-  int64_t charged_bytes = 0;  // all of it; a limit applies to this
-  int64_t cached_bytes = 0;   // files that the kernel can drop
-  int64_t used_bytes = 0;     // what it cannot reclaim: heap, files in memory, and its own
-  int64_t swapped_bytes = 0;
-  int64_t swappable_bytes = 0;  // the part of `used_bytes` that the kernel could move to swap
+  int64_t charged_bytes = 0;       // all of it; a limit applies to this
+  int64_t cached_bytes = 0;        // files that the kernel can drop
+  int64_t used_bytes = 0;          // what it cannot reclaim: heap, files in memory, and its own
+  int64_t swapped_bytes = 0;       // what is only in swap
+  int64_t swap_charged_bytes = 0;  // also what is in swap and in memory at once
+  int64_t swappable_bytes = 0;     // the part of `used_bytes` that the kernel could move to swap
   int64_t oom_kills = 0;
 };
 
@@ -49,17 +50,12 @@ class Tree {
   // `parent`: an absolute path inside the hierarchy, as the runtime expects it.
   explicit Tree(Host host, std::string parent = "/edgeswarm");
 
-  // Creates the parent cgroups, and enables the controllers for them (v2). The upper one gets the
-  // CPU weight of the whole machine, so that tasks can compete with the machine's other processes.
-  // A missing controller is not an error. Errors: kIo.
+  // Creates the parent cgroup, and enables the controllers for it (v2). A missing controller is not
+  // an error. Errors: kIo.
   Status prepare(int64_t cpu_count);
 
   const Host& host() const { return host_; }
   bool swap_accounting() const;  // after prepare()
-
-  // The name under which a task's cgroup is created: `task`, or "unreserved/<task>". Once the
-  // cgroup exists, all functions but task_path() also find it by `task`.
-  static std::string name_for(const std::string& task, int64_t reserved_cpu_nano);
 
   // For the OCI bundle: "/edgeswarm/<name>".
   std::string task_path(const std::string& name) const { return parent_ + "/" + name; }
@@ -67,9 +63,16 @@ class Tree {
   // The file with the line "oom_kill N"; empty without a memory controller.
   std::string oom_events_file(const std::string& name) const;
 
-  // Adapts the parents to the reservations of the tasks. Call this after a cgroup was created or
+  // Lets the parents cover the tasks' reservations of memory. Call this after a cgroup was created or
   // removed. If it fails, the tasks still run, but without their guarantees.
   void update_parents() const;
+
+  // Weighs the tasks by their reservations. `reserved_nano` has each running task, by its name.
+  void share_cpu(const std::map<std::string, int64_t>& reserved_nano);
+  // Call this when the task has a new cgroup, whose weight is the default.
+  void forget_cpu_weight(const std::string& name) { cpu_weights_.erase(name); }
+  // While it yields, the tree weighs as if nothing were reserved.
+  void yield_cpu(bool yields);
 
   Usage usage(const std::string& name) const;
   // `disk` is a name such as "mmcblk0"; empty: all disks. The result is only an estimate without the
@@ -77,12 +80,19 @@ class Tree {
   BlockIo block_io(const std::string& name, const std::string& disk = {}) const;
   // An empty `name` stands for all tasks.
   Memory memory(const std::string& name) const;
-  // Above the ceiling, the kernel reclaims memory from the tasks and throttles them, but kills none
-  // (memory.high). 0 removes it. Returns false if there is no such thing, as in v1.
-  bool set_memory_ceiling(int64_t bytes) const;
-  // Returns a file that has POLLPRI from the next time at which the tasks reach the ceiling or a
-  // limit, or one is killed; empty in v1.
-  os::FileHandle open_memory_events() const;
+  // Above `ceiling_bytes`, the kernel reclaims memory from the tasks and throttles them, but kills none
+  // (memory.high). They get no more than `swap_bytes` of swap. Returns false if there are no such
+  // limits, as in v1.
+  bool limit_memory(int64_t ceiling_bytes, int64_t swap_bytes) const;
+  void lift_memory_limits() const;
+  // The files of these limits; none in v1.
+  std::vector<std::string> memory_limit_files() const;
+  // The file that reclaims as many bytes from the tasks as are written to it as a number. It is
+  // empty in v1, and before Linux 5.19.
+  std::string reclaim_file() const;
+  // Returns files that have POLLPRI from the next time at which the tasks reach a limit, or one is
+  // killed; none in v1.
+  std::vector<os::FileHandle> open_memory_events() const;
   std::vector<int> processes(const std::string& name) const;
 
   // A directory of the cgroup, whose cgroup.procs lists its processes. Pre: the host has cgroups.
@@ -103,8 +113,7 @@ class Tree {
  private:
   Status prepare_v1() const;
   Status prepare_v2() const;
-  Status set_cpu_weight(const std::string& name, int64_t cpu_nano) const;
-  void update_unreserved_weight() const;
+  void set_cpu_weight(const std::string& name, int64_t weight);
   void update_memory_min(const std::string& name) const;
   Status enable_controllers(const std::string& path) const;
   std::string directory(const std::string& hierarchy, const std::string& name) const;
@@ -115,6 +124,9 @@ class Tree {
   Host host_;
   std::string parent_;
   int64_t cpu_count_ = 1;
+  int64_t tree_weight_ = 0;  // unless it yields
+  bool yields_cpu_ = false;
+  std::map<std::string, int64_t> cpu_weights_;  // as they were last written
 };
 
 }  // namespace es::cgroup

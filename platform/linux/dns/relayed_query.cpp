@@ -58,7 +58,7 @@ RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string mess
                            Transport transport, OnResponse done)
     : loop_(loop),
       servers_(name_servers(upstream.servers, upstream.open_socket != nullptr)),
-      server_timeout_(upstream.timeout / std::max<int64_t>(std::ssize(servers_), 2)),
+      timeout_for_all_(upstream.timeout),
       open_socket_(std::move(upstream.open_socket)),
       message_(std::move(message)),
       id_(message_.substr(0, kIdSize)),
@@ -79,6 +79,7 @@ void RelayedQuery::ask_lan() {
       (lan_attempts_ == 1 && !open_datagram_socket(os::FileHandle(::socket(
                                  AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0))))) {
     lan_query_.reset();
+    udp_.reset();
     return try_next_server();
   }
   if (lan_attempts_ == 1) message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
@@ -95,21 +96,37 @@ void RelayedQuery::ask_lan() {
   timeout_.after(kLanTimeout);
 }
 
-// Each server gets a query from a new port and with a new ID, which a forger would have to guess.
-// RFC 5452 §9.2
+// Each server gets the query from a new port, and with a new ID, which a forger would have to guess
+// (RFC 5452 §9.2). On a full link, all servers are late, so the earlier ones may still answer.
 void RelayedQuery::try_next_server() {
-  udp_.reset();
+  if (udp_.get() != nullptr) earlier_.push_back(std::exchange(udp_, {}));
   tcp_.reset();
   received_.clear();
-  while (next_ < servers_.size()) {
-    const sockaddr_storage& server = servers_[next_++];
+  if (deadline_ == kNever) {
+    deadline_ = loop_.now() + timeout_for_all_;
     message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
+  }
+  while (next_ < servers_.size()) {
+    const Duration left = deadline_ - loop_.now();
+    const auto server_count = static_cast<int64_t>(servers_.size() - next_);
+    const sockaddr_storage& server = servers_[next_++];
     const bool is_sent = transport_ == Transport::kUdp
                              ? send_datagram(reinterpret_cast<const sockaddr*>(&server))
                              : connect_stream(server);
-    if (is_sent) return timeout_.after(server_timeout_);
+    if (is_sent) return timeout_.after(left / server_count);
+    udp_.reset();
   }
-  finish({});
+  if (!earlier_.empty() && loop_.now() < deadline_) return timeout_.at(deadline_);
+  finish(failure_);
+}
+
+// `socket` is null for a stream.
+void RelayedQuery::give_up_on(const uv_udp_t* socket) {
+  const bool is_earlier =
+      earlier_.remove_if([&](const auto& one) { return one.get() == socket; }) > 0;
+  if (is_earlier && udp_.get() != nullptr) return;
+  udp_.reset();
+  try_next_server();
 }
 
 os::FileHandle RelayedQuery::open_socket(int family, int type) const {
@@ -123,7 +140,7 @@ bool RelayedQuery::open_datagram_socket(os::FileHandle socket) {
   socket.release();
   const auto received = [](uv_udp_t* handle, ssize_t size, const uv_buf_t* buffer, const sockaddr*,
                            unsigned) noexcept {
-    loop::call_owner(handle, &RelayedQuery::on_datagram, size, buffer->base);
+    loop::call_owner(handle, &RelayedQuery::on_datagram, handle, size, buffer->base);
   };
   return uv_udp_recv_start(udp_.get(), loop::Loop::alloc_read_buffer, received) == 0;
 }
@@ -136,11 +153,11 @@ bool RelayedQuery::send_datagram(const sockaddr* server) {
          uv_udp_try_send(udp_.get(), &buffer, 1, nullptr) >= 0;
 }
 
-void RelayedQuery::on_datagram(ssize_t size, const char* bytes) {
-  if (size < 0) return lan_query_ ? void() : try_next_server();  // ICMP port unreachable
+void RelayedQuery::on_datagram(const uv_udp_t* socket, ssize_t size, const char* bytes) {
+  if (size < 0) return lan_query_ ? void() : give_up_on(socket);  // ICMP port unreachable
   const std::string_view response(bytes, static_cast<size_t>(size));
   if (response.substr(0, kIdSize) != std::string_view(message_).substr(0, kIdSize)) return;
-  if (!lan_query_) return on_response(response);
+  if (!lan_query_) return on_response(socket, response);
   // Small responders omit the question, or set flags that resolvers reject.
   const Answer answer{Rcode::kNoError, addresses_in(response), {}};
   if (!answer.addresses.empty())
@@ -168,14 +185,14 @@ void RelayedQuery::on_written(int status) {
 void RelayedQuery::on_read(ssize_t size, const char* bytes) {
   if (size < 0) return try_next_server();
   received_.append(bytes, static_cast<size_t>(size));
-  if (const auto response = take_framed(received_)) on_response(*response);
+  if (const auto response = take_framed(received_)) on_response(nullptr, *response);
 }
 
-void RelayedQuery::on_response(std::string_view response) {
-  const bool has_failed =
-      has_rcode(response, Rcode::kServFail) || has_rcode(response, Rcode::kRefused);
-  if (has_failed && next_ < servers_.size()) return try_next_server();
-  finish(response);
+void RelayedQuery::on_response(const uv_udp_t* socket, std::string_view response) {
+  if (!has_rcode(response, Rcode::kServFail) && !has_rcode(response, Rcode::kRefused))
+    return finish(response);
+  failure_ = response;
+  give_up_on(socket);
 }
 
 // Must be the last call: `done_` may destroy this object.

@@ -4,6 +4,7 @@
 // node's LANs are asked first, with a one-shot query of multicast DNS (RFC 6762 §5.1).
 
 #include <functional>
+#include <list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,8 +27,9 @@ struct Upstream {
   // Empty for the node's own servers, which the task itself may not be able to reach.
   std::function<os::FileHandle(int family, int type)> open_socket = {};
   bool has_lan = false;  // the task may ask the hosts of the node's LANs
-  // The servers share this time. The default is below the 5 s after which clients give up
-  // (resolv.conf(5)), so that they still get a stale response. None has more than half of it.
+  // The servers are asked at equal distances within this time, and each may answer until its end. The
+  // default is below the 5 s after which clients give up (resolv.conf(5)), so that they still get a
+  // stale response.
   Duration timeout = seconds(4);
 };
 
@@ -53,13 +55,15 @@ class RelayedQuery {
   void on_connected(int status);
   void on_read(ssize_t size, const char* bytes);
   void on_written(int status);
-  void on_datagram(ssize_t size, const char* bytes);
-  void on_response(std::string_view response);
+  void on_datagram(const uv_udp_t* socket, ssize_t size, const char* bytes);
+  void on_response(const uv_udp_t* socket, std::string_view response);
+  void give_up_on(const uv_udp_t* socket);
   void finish(std::string_view response);
 
   loop::Loop& loop_;
   const std::vector<sockaddr_storage> servers_;
-  const Duration server_timeout_;
+  const Duration timeout_for_all_;
+  Instant deadline_ = kNever;  // from the query to the first server on
   const decltype(Upstream::open_socket) open_socket_;
   std::string message_;   // with an ID of our own
   const std::string id_;  // that the task chose
@@ -69,7 +73,9 @@ class RelayedQuery {
   std::optional<Query> lan_query_;  // until the LAN has had its chances
   int lan_attempts_ = 0;
   std::string received_;
+  std::string failure_;  // the last response that was no answer
   loop::Handle<uv_udp_t> udp_;
+  std::list<loop::Handle<uv_udp_t>> earlier_;  // to the servers that have yet to answer
   loop::Handle<uv_tcp_t> tcp_;
   loop::Timer timeout_;
 };

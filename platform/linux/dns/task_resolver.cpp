@@ -10,9 +10,10 @@ namespace es::dns {
 namespace {
 
 // Concurrent relayed queries; further ones get SERVFAIL. Each needs a socket. The limit per task
-// must stay well below that of the node, so that one task cannot starve the others.
-constexpr size_t kMaxRelayedPerTask = 64;
-constexpr long kMaxRelayedPerNode = 256;
+// must stay well below that of the node, so that one task cannot starve the others. A lookup takes
+// two queries, and a monitor makes a hundred lookups at once.
+constexpr size_t kMaxRelayedPerTask = 256;
+constexpr long kMaxRelayedPerNode = 1'024;
 // Bounds the memory of waiting queries. Real ones are much smaller.
 constexpr size_t kMaxRelayedBytes = 4'096;
 // Per task; further ones are closed. Each can buffer kMaxReceivedBytes.

@@ -27,14 +27,17 @@ void add_disks(const std::string& device, std::set<std::string>& disks) {
     disks.insert(resolved_path(exists(device + "/partition") ? device + "/.." : device));
 }
 
+}  // namespace
+
 std::set<std::string> disks_of(const std::string& path) {
-  const std::string file = block_counters_file(resolved_path(path));
+  struct stat info{};
+  const std::string file = stat(path.c_str(), &info) == 0 && S_ISBLK(info.st_mode)
+                               ? file_of(info.st_rdev)
+                               : block_counters_file(resolved_path(path));
   std::set<std::string> disks;
   if (!file.empty()) add_disks(file.substr(0, file.rfind('/')), disks);
   return disks;
 }
-
-}  // namespace
 
 std::string sysfs_directory(uint64_t device) {
   return "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));

@@ -34,6 +34,9 @@ struct BlockCounters {
 // device, as tmpfs and NFS.
 std::string block_counters_file(const std::string& path);
 
+// Returns the directories in sysfs of the whole disks below a file or a block device.
+std::set<std::string> disks_of(const std::string& path);
+
 // Returns true if the two paths have a disk in common, also through partitions, LVM or encryption.
 bool share_a_disk(const std::string& first, const std::string& second);
 

@@ -87,6 +87,7 @@ void map_large_allocations() {
   mallopt(M_MMAP_THRESHOLD,
           320 << 10);  // above the buffers of a connection and the chunks of a stream
   mallopt(M_TRIM_THRESHOLD, 2 << 20);  // or a stream would get new pages for each chunk
+  mallopt(M_ARENA_MAX, 1);  // or each thread would keep that much, which malloc_trim() leaves
 }
 
 void release_free_memory() {

@@ -12,6 +12,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
+#include "platform/linux/os/card.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/capabilities.h"
@@ -83,8 +84,10 @@ Status check_sources(const ports::ContainerConfig& config) {
   return {};
 }
 
-std::string cgroup_name_of(const ports::ContainerConfig& config) {
-  return cgroup::Tree::name_for(config.task.to_string(), config.resources.reservations.cpu_nano);
+bool swaps_to_card(const RuntimeOptions& options) {
+  return std::ranges::any_of(os::swap_paths(), [&](const std::string& path) {
+    return os::is_on_card(path, options.card_device);
+  });
 }
 
 // Adds the container's devices, user, capabilities and system call filter.
@@ -195,7 +198,8 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   BundleInfo info = context.host_info;
   info.directory = directory.path();
   info.swap_accounting = context.cgroups.swap_accounting();
-  info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
+  info.may_swap = config.settings.memory_and_swap_bytes != 0 && !swaps_to_card(context.options);
+  info.cgroup_path = context.cgroups.task_path(directory.name());
   info.default_oom_score_adj = default_oom_score_adj(config);
   info.network_namespace = std::move(network_namespace);
   info.read_only_files = std::move(read_only_files);
@@ -230,7 +234,7 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   const RuntimeOptions& options = context.options;
   std::vector<std::string> command = log_arguments(options, config, directory.log_path());
   command.insert(command.begin(), "edgeswarm-shim");
-  const std::string oom_events = context.cgroups.oom_events_file(cgroup_name_of(config));
+  const std::string oom_events = context.cgroups.oom_events_file(directory.name());
   if (!oom_events.empty()) command.push_back("--oom-events=" + oom_events);
   if (config.tty)
     command.push_back("--terminal");

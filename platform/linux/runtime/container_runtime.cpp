@@ -102,6 +102,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
       starts_({loop, volumes_,
                [this](const ports::ContainerConfig& config) { return launch(config); },
                [this](TaskId task, std::string reason) {
+                 empty_unused_tmpfs(task);
                  listener_(task, ports::ContainerStartFailed{std::move(reason)});
                }}) {}
 
@@ -134,7 +135,9 @@ Freezer::Ports ContainerRuntime::freezer_ports() {
   };
   const auto on_freeze = [this](TaskId task) { prober_.on_freeze(task); };
   const auto process_of = [this](TaskId task) { return containers_.at(task)->pid(); };
-  return {loop_, cgroups_, shim_.path(), volumes_, state_of, on_freeze, process_of};
+  // Frozen tasks wait for the daemon, so the reservations of the others must not slow it down.
+  const auto on_any_frozen = [this](bool is_frozen) { cgroups_.yield_cpu(is_frozen); };
+  return {loop_, cgroups_, shim_.path(), volumes_, state_of, on_freeze, process_of, on_any_frozen};
 }
 
 Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {
@@ -250,7 +253,9 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
     draining_.erase(task);
   }
   fence_.explain(task, event);
+  if (auto* exited = std::get_if<ports::ContainerExited>(&event)) exited->use = use_of(task);
   const bool removal = last && removing_.erase(task) > 0;
+  if (last) empty_unused_tmpfs(task);
   if (last && !removal) clean_up_exited(task);
   if (const auto* exited = std::get_if<ports::ContainerExited>(&event); exited && !removal) {
     return data_checker_.check(task, [this, task, exit = *exited](bool is_unchanged) mutable {
@@ -260,6 +265,24 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   }
   listener_(task, std::move(event));
   if (removal) remove(task);
+}
+
+ports::ContainerUse ContainerRuntime::use_of(TaskId task) const {
+  const cgroup::Usage usage = cgroups_.usage(task.to_string());
+  const cgroup::Memory memory = cgroups_.memory(task.to_string());
+  return {memory.used_bytes + memory.swapped_bytes,
+          std::max<int64_t>(memory.charged_bytes - memory.used_bytes, 0), usage.max_memory_bytes,
+          usage.cpu_ns};
+}
+
+// Does nothing if `ended` names a task without volumes.
+void ContainerRuntime::empty_unused_tmpfs(std::optional<TaskId> ended) {
+  if (ended && !volumes_.uses().contains(*ended)) return;
+  std::set<std::string> used;
+  for (const auto& [task, names] : volumes_.uses()) {
+    if (containers_.contains(task) || starts_.is_waiting(task)) used.insert_range(names);
+  }
+  volumes_.empty_tmpfs_except(std::move(used));
 }
 
 // Ended tasks are kept as task history, those of jobs for years, and the run directory is in
@@ -308,6 +331,7 @@ void ContainerRuntime::remove(TaskId task) {
   data_checker_.forget(task);
   fence_.release(task);
   directory.remove();
+  empty_unused_tmpfs(task);
   volumes_.release(task);
   network_.remove(task);
   cgroup_remover_.remove(directory.name());
@@ -351,7 +375,7 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
     const TaskDirectory directory(options_, task);
     volumes_.adopt(task, read_volumes(directory.path()));
     // The shim that froze the container may have been killed together with the daemon.
-    if (volumes_.uses().contains(task)) cgroups_.thaw(directory.name());
+    cgroups_.thaw(directory.name());
     auto shim = find_shim(directory);
     if (!shim.ok() && shim.error().code != Errc::kNotFound) return shim.error();
     if (!shim.ok())
@@ -361,6 +385,7 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
                                      : finalize_unwatched(task)});
   }
   cgroups_.update_parents();
+  empty_unused_tmpfs({});
   return adopted;
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -71,7 +72,8 @@ class ContainerRuntime final : public ports::Runtime {
   const dataplane::TaskNetwork& network() const { return network_; }
   dataplane::TaskNetwork& network() { return network_; }
   volumes::LocalVolumes& volumes() { return volumes_; }
-  volumes::Freezer& freezer() { return freezer_; }
+  Freezer& freezer() { return freezer_; }
+  const std::string& shim_path() const { return shim_.path(); }
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view oci_runtime_name() const { return name_of(context_.oci_runtime.kind); }
@@ -98,7 +100,9 @@ class ContainerRuntime final : public ports::Runtime {
   // Prepares a `docker exec` command. `name` must be unique for each command. The container's
   // config.json is beside the plan's directory.
   Result<ExecPlan> plan_exec(TaskId task, const std::string& name) const;
+  ports::ContainerUse use_of(TaskId task) const;
   const cgroup::Tree& cgroups() const { return cgroups_; }
+  cgroup::Tree& cgroups() { return cgroups_; }
   const dns::Resolver& resolver() const { return options_.resolver; }
 
  private:
@@ -116,6 +120,7 @@ class ContainerRuntime final : public ports::Runtime {
   RunningContainer& watch(const TaskDirectory& directory, TaskId task, StopRecord stop,
                           ShimProcess shim);
   void on_container(TaskId task, ports::ContainerEvent event);
+  void empty_unused_tmpfs(std::optional<TaskId> ended);
   void clean_up_exited(TaskId task);
   ports::ContainerEvent watch_adopted(const TaskDirectory& directory, TaskId task,
                                       ShimProcess shim);

@@ -29,6 +29,16 @@ uint64_t Freezer::freeze(std::vector<std::string> volumes, Duration timeout, Don
   return last_ticket_;
 }
 
+uint64_t Freezer::freeze_tasks(const std::vector<TaskId>& tasks, Duration timeout) {
+  Freeze freeze{++last_ticket_, {}, timeout, ports_.loop.now() + timeout, nullptr, true};
+  for (const TaskId task : tasks) {
+    if (ports_.state_of(task) == ContainerState::kRunning && freeze_of(task) == nullptr)
+      freeze.tasks.push_back(task);
+  }
+  static_cast<void>(start_shim(freezes_.emplace_back(std::move(freeze))).ok());
+  return last_ticket_;
+}
+
 Status Freezer::thaw(uint64_t ticket) {
   const auto freeze = std::ranges::find(freezes_, ticket, &Freeze::ticket);
   if (freeze == freezes_.end()) return freeze_expired();
@@ -94,8 +104,6 @@ void Freezer::advance() {
 // Does nothing if it has to wait.
 Status Freezer::begin(Freeze& freeze) {
   std::vector<TaskId> tasks;
-  std::vector<std::string> command{"edgeswarm-freeze",
-                                   "--freeze-ms=" + std::to_string(freeze.timeout.ms()), "--"};
   for (const auto& [task, volumes] : ports_.volumes.uses()) {
     const ContainerState state = ports_.state_of(task);
     if (state == ContainerState::kEnded ||
@@ -106,19 +114,24 @@ Status Freezer::begin(Freeze& freeze) {
       if (ports_.loop.now() < freeze.deadline) return {};
       return unavailable("a task of the volume is still starting, or frozen for another volume");
     }
-    command.push_back(ports_.cgroups.freezer_file(task.to_string()));
-    if (command.back().empty())
+    if (ports_.cgroups.freezer_file(task.to_string()).empty())
       return unsupported("this kernel cannot freeze tasks; it needs CGROUP_FREEZER");
     tasks.push_back(task);
   }
   freeze.has_begun = true;
   freeze.tasks = std::move(tasks);
   freeze.deadline = freeze.tasks.empty() ? kNever : ports_.loop.now() + freeze.timeout;
-  for (const TaskId task : freeze.tasks) ports_.on_freeze(task);
-  return freeze.tasks.empty() ? Status() : start_shim(freeze, command);
+  return start_shim(freeze);
 }
 
-Status Freezer::start_shim(Freeze& freeze, const std::vector<std::string>& command) {
+Status Freezer::start_shim(Freeze& freeze) {
+  if (freeze.tasks.empty()) return {};
+  std::vector<std::string> command{"edgeswarm-freeze",
+                                   "--freeze-ms=" + std::to_string(freeze.timeout.ms()), "--"};
+  for (const TaskId task : freeze.tasks) {
+    command.push_back(ports_.cgroups.freezer_file(task.to_string()));
+    ports_.on_freeze(task);
+  }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return os::os_error("cannot create a pipe");
   const os::FileHandle reader(ends[0]);
@@ -134,6 +147,7 @@ Status Freezer::start_shim(Freeze& freeze, const std::vector<std::string>& comma
   freeze.pipe = std::move(writer);
   freeze.shim = std::make_unique<loop::Readable>(
       ports_.loop, std::move(process), [this, &freeze, pid] { on_shim_end(freeze, pid); });
+  ports_.on_any_frozen(true);
   return {};
 }
 
@@ -142,6 +156,8 @@ void Freezer::on_shim_end(Freeze& freeze, int pid) {
   // The shim may have been killed.
   for (const TaskId task : freeze.tasks) ports_.cgroups.thaw(task.to_string());
   const std::unique_ptr<loop::Readable> ended = std::move(freeze.shim);
+  ports_.on_any_frozen(
+      std::ranges::any_of(freezes_, [](const Freeze& one) { return one.shim != nullptr; }));
   timer_.after({});
   for (const auto& work : std::exchange(freeze.deferred, {})) work();
 }

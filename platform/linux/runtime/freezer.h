@@ -1,6 +1,6 @@
 #pragma once
-// Freezer: keeps all containers of a volume still, for a limited time. A shim freezes and thaws them
-// (services/daemon/shim/freeze.h), so they never depend on the daemon to run again.
+// Freezer: keeps all containers of a volume, or some tasks, still for a limited time. A shim freezes and
+// thaws them (services/daemon/shim/modes.h), so they never depend on the daemon to run again.
 
 #include <functional>
 #include <list>
@@ -28,12 +28,16 @@ class Freezer final : public volumes::Freezer {
     std::function<ContainerState(TaskId)> state_of;
     std::function<void(TaskId)> on_freeze;
     std::function<int(TaskId)> process_of = {};  // of a running container
+    std::function<void(bool)> on_any_frozen = [](bool) {};
   };
 
   explicit Freezer(Ports ports)
       : ports_(std::move(ports)), timer_(ports_.loop, [this] { advance(); }) {}
 
   uint64_t freeze(std::vector<std::string> volumes, Duration timeout, Done<Instant> done) override;
+  // Freezes those of the tasks that run and are not frozen yet, and does not wait for them. Returns a
+  // ticket for thaw().
+  uint64_t freeze_tasks(const std::vector<TaskId>& tasks, Duration timeout);
   Status thaw(uint64_t ticket) override;
   std::vector<int> processes_with(const std::string& volume) const override;
 
@@ -60,7 +64,7 @@ class Freezer final : public volumes::Freezer {
 
   void advance();
   Status begin(Freeze& freeze);
-  Status start_shim(Freeze& freeze, const std::vector<std::string>& command);
+  Status start_shim(Freeze& freeze);
   void on_shim_end(Freeze& freeze, int pid);
   bool are_all_frozen(const Freeze& freeze) const;
   Freeze* freeze_of(TaskId task);

@@ -92,12 +92,16 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   out.end_object();
 }
 
-void write_memory(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
+constexpr int64_t kNoLimit = -1;
+
+void write_memory(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
+  const ResourceRequirements& resources = config.resources;
   out.begin_object("memory");
   if (const int64_t limit = resources.limits.memory_bytes; limit > 0) {
     out.member("limit", limit);
-    // No swap beyond the limit: it would wear out the SD card, and the task could exceed its limit.
-    if (info.swap_accounting) out.member("swap", limit);
+    // By default, there is no swap beyond the limit, because it may wear out the SD card.
+    const int64_t total = info.may_swap ? config.settings.memory_and_swap_bytes : limit;
+    if (info.swap_accounting) out.member("swap", total < 0 ? kNoLimit : std::max(total, limit));
   }
   if (resources.reservations.memory_bytes > 0 && !info.cgroup_v2) {
     out.member("reservation", resources.reservations.memory_bytes);
@@ -105,12 +109,9 @@ void write_memory(JsonWriter& out, const ResourceRequirements& resources, const 
   out.end_object();
 }
 
-// A task without a reservation keeps the kernel's default weight. OpenJDK 8 derives its number of
-// processors from any other one.
-void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
+// The weight depends on the other tasks, so cgroup::Tree sets it.
+void write_cpu(JsonWriter& out, const ResourceRequirements& resources) {
   out.begin_object("cpu");
-  if (!info.cgroup_v2 && resources.reservations.cpu_nano > 0)
-    out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
   if (resources.limits.cpu_nano > 0) {
     out.member("period", cgroup::kCpuPeriodUs);
     out.member("quota", cgroup::cpu_quota_us(resources.limits.cpu_nano));
@@ -118,13 +119,9 @@ void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const Bun
   out.end_object();
 }
 
-// Files of cgroup v2, because the runtimes' conversion from v1 loses precision (weight), or has no
-// equivalent (min).
+// These are files of cgroup v2, because v1 has no equivalent of memory.min.
 void write_unified(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.begin_object("unified");
-  if (info.cpu_controller && resources.reservations.cpu_nano > 0) {
-    out.member("cpu.weight", std::to_string(cgroup::cpu_weight(resources.reservations.cpu_nano)));
-  }
   if (info.memory_controller && resources.reservations.memory_bytes > 0) {
     // memory.min is the guarantee. Monitoring tools read memory.low, which Docker sets.
     for (const char* name : {"memory.low", "memory.min"})
@@ -135,15 +132,14 @@ void write_unified(JsonWriter& out, const ResourceRequirements& resources, const
 
 // The kernel does not support more processes (include/linux/threads.h), and refuses a higher limit.
 constexpr int64_t kMaxPids = sizeof(long) > 4 ? 4 << 20 : 32 << 10;
-constexpr int64_t kNoLimit = -1;
 
 void write_resources(JsonWriter& out, const ports::ContainerConfig& config,
                      const BundleInfo& info) {
   const ResourceRequirements& resources = config.resources;
   out.begin_object("resources");
   write_device_rules(out, config.settings, info);
-  if (info.memory_controller) write_memory(out, resources, info);
-  if (info.cpu_controller) write_cpu(out, resources, info);
+  if (info.memory_controller) write_memory(out, config, info);
+  if (info.cpu_controller) write_cpu(out, resources);
   if (info.pids_controller) {
     out.begin_object("pids");
     const int64_t limit = resources.limits.pids > 0 ? resources.limits.pids : info.max_default_pids;

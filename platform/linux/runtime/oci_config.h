@@ -27,6 +27,7 @@ struct BundleInfo {
   // The limits that the machine can enforce. Others are left out, because the runtimes fail if they
   // cannot enforce a limit.
   bool memory_controller = true;
+  bool may_swap = false;  // beyond its limit, as far as its settings say
   bool swap_accounting = true;
   bool cpu_controller = true;
   bool pids_controller = true;

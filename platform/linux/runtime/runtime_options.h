@@ -37,8 +37,9 @@ struct RuntimeOptions {
   uint32_t log_segment_bytes = kMaxLogBytes / kLogSegments;  // less on small boards (log_space.h)
   // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);
-  bool has_ipv6 = true;   // the kernel can give containers IPv6 addresses
-  int64_t cpu_count = 1;  // determines the weight of the tasks' cgroup
+  bool has_ipv6 = true;     // the kernel can give containers IPv6 addresses
+  std::string card_device;  // see os::cards()
+  int64_t cpu_count = 1;    // determines the weight of the tasks' cgroup
   Logger log;
   dns::Resolver resolver = {};  // for NFS servers
 };

@@ -61,7 +61,7 @@ constexpr std::string_view kAllowedSyscalls =
     "mq_notify mq_open mq_timedreceive mq_timedreceive_time64 mq_timedsend mq_timedsend_time64 "
     "mq_unlink msgctl msgget msgrcv msgsnd pipe pipe2 recv recvfrom recvmmsg recvmmsg_time64 "
     "recvmsg semctl semget semop semtimedop semtimedop_time64 send sendmmsg sendmsg sendto "
-    "setsockopt shmat shmctl shmdt shmget shutdown socketcall socketpair";
+    "setsockopt shmat shmctl shmdt shmget shutdown socketcall";
 
 // Docker refuses these with "operation not permitted". All others get "function not implemented",
 // which the C libraries expect for calls that are newer than this list.
@@ -98,7 +98,12 @@ constexpr std::pair<std::string_view, std::string_view> kSyscallsByCapability[] 
 constexpr int64_t kEperm = 1;
 constexpr int64_t kEnosys = 38;
 constexpr int64_t kCloneNewNamespaces = 0x7E020000;  // every CLONE_NEW… flag
-constexpr int64_t kVsockFamily = 40;
+constexpr int64_t kLastSocketFamily = 45;            // AF_MCTP
+// Docker refuses the same families: AX25, IPX, APPLETALK, NETROM, ROSE, DECnet, ECONET, ATMSVC, IRDA,
+// WANPIPE, ISDN and CAIF, whose code is abandoned; ALG, which has opened the page cache to tasks; and
+// VSOCK, which bypasses all network rules.
+constexpr int64_t kDeniedSocketFamilies[] = {3, 4, 5, 6, 11, 12, 19, 20, 23, 25, 34, 37, 38, 40};
+constexpr int64_t kSocketPairFamilies[] = {1, 30};  // AF_UNIX and AF_TIPC
 
 void begin_rule(JsonWriter& out, const std::vector<std::string_view>& names, bool allow,
                 int64_t error = kEperm) {
@@ -109,9 +114,9 @@ void begin_rule(JsonWriter& out, const std::vector<std::string_view>& names, boo
 }
 
 // Compares the first argument of the call.
-void allow_if(JsonWriter& out, std::string_view name, int64_t value, const char* operation,
-              std::optional<int64_t> value_two = std::nullopt) {
-  begin_rule(out, {name}, true);
+void decide_if(JsonWriter& out, std::string_view name, bool allow, int64_t value,
+               const char* operation, std::optional<int64_t> value_two = std::nullopt) {
+  begin_rule(out, {name}, allow);
   out.begin_array("args");
   out.begin_object();
   out.member("index", int64_t{0});
@@ -159,14 +164,17 @@ void write_seccomp(JsonWriter& out, std::string_view machine,
   if (!has("CAP_SYS_ADMIN")) {
     // Allows threads but not namespaces. A filter cannot read the flags of clone3, because they are
     // in memory. So clone3 is refused, and the C library falls back to clone.
-    allow_if(out, "clone", kCloneNewNamespaces, "SCMP_CMP_MASKED_EQ", 0);
+    decide_if(out, "clone", true, kCloneNewNamespaces, "SCMP_CMP_MASKED_EQ", 0);
     begin_rule(out, {"clone3"}, false, kEnosys);
     out.end_object();
   }
   for (const int64_t persona : {0u, 8u, 0x20000u, 0x20008u, 0xffffffffu})
-    allow_if(out, "personality", persona, "SCMP_CMP_EQ");
-  // vsock reaches the hypervisor and bypasses all network rules.
-  allow_if(out, "socket", kVsockFamily, "SCMP_CMP_NE");
+    decide_if(out, "personality", true, persona, "SCMP_CMP_EQ");
+  for (int64_t family = 0; family <= kLastSocketFamily; ++family)
+    decide_if(out, "socket", !std::ranges::contains(kDeniedSocketFamilies, family), family,
+              "SCMP_CMP_EQ");
+  for (const int64_t family : kSocketPairFamilies)
+    decide_if(out, "socketpair", true, family, "SCMP_CMP_EQ");
   out.end_array();
   out.end_object();
 }

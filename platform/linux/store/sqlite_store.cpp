@@ -134,6 +134,7 @@ void SqliteStore::write(ports::Batch batch, std::function<void(Status)> done) {
 }
 
 void SqliteStore::run() {
+  if (options_.on_thread_start) options_.on_thread_start();
   for (;;) {
     Group group = take_group();
     if (group.empty()) break;

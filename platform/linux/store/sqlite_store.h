@@ -52,6 +52,8 @@ struct StoreOptions {
   std::string reserve_path = {};  // see DirectoryDisk
   // Called each time before the files are opened. It may replace them, and `*aead`.
   std::function<Status()> before_open = nullptr;
+  // Called on the thread that writes, before its first write.
+  std::function<void()> on_thread_start = nullptr;
 };
 
 struct StoreCounters {

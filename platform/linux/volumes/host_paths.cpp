@@ -9,6 +9,7 @@
 #include <array>
 
 #include "platform/linux/os/absent_disks.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_table.h"
 #include "platform/linux/os/os_error.h"
@@ -59,6 +60,8 @@ HostPaths examine_paths(const std::vector<std::string>& paths) {
       found.push_back({path, HostPathKind::kMissing, true});
     else
       found.push_back({path, kind_of(path)});
+    if (found.back().kind == HostPathKind::kDirectory)
+      found.back().is_empty = os::DirectoryReader(path).next() == nullptr;
   }
   return found;
 }

@@ -182,6 +182,14 @@ void LocalVolumes::release(TaskId task) {
   });
 }
 
+void LocalVolumes::empty_tmpfs_except(std::set<std::string> used) {
+  const auto work = [this, used = std::move(used)](const loop::Job&) {
+    store_.empty_tmpfs_except(used);
+    return Status();
+  };
+  disk_.start(work, [](const Status&) {});
+}
+
 void LocalVolumes::set_aside(std::string name, std::string new_name, const SetAside& why) {
   const auto work = [this, name, why, new_name = std::move(new_name)] {
     return store_.set_aside(name, new_name, why);

@@ -55,6 +55,8 @@ class LocalVolumes final : public ports::Volumes {
   // Call it when the task's container is gone. Removes its anonymous volumes, unless another one
   // uses them.
   void release(TaskId task);
+  // See VolumeStore::empty_tmpfs_except().
+  void empty_tmpfs_except(std::set<std::string> used);
   // See ports::Runtime::set_volume_aside(). Logs a failure.
   void set_aside(std::string name, std::string new_name, const SetAside& why);
   // See VolumeStore::keep_anonymous(). Logs a failure.

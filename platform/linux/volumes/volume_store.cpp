@@ -21,6 +21,7 @@
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_calls.h"
+#include "platform/linux/os/mount_table.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -721,11 +722,21 @@ Status VolumeStore::move_seed(const std::string& name) const {
   return os::remove_tree(seed);
 }
 
-// It stays until the volume is removed, or the node restarts. An anonymous one is new for each
-// container, also if the node restarts the same task.
+void VolumeStore::empty_tmpfs_except(const std::set<std::string>& used) const {
+  const std::string prefix = os::resolved_path(directory_) + "/";
+  for (const os::MountEntry& mount : os::parse_mountinfo(os::read_mountinfo())) {
+    if (mount.type != "tmpfs" || !mount.mount_point.starts_with(prefix)) continue;
+    const auto [name, rest] =
+        cut_at(std::string_view(mount.mount_point).substr(prefix.size()), '/');
+    if (rest != "_data" || used.contains(std::string(name))) continue;
+    const Result<Volume> volume = read_record(std::string(name));
+    if (volume.ok() && volume->is_tmpfs())
+      umount2(mount.mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+  }
+}
+
 Status VolumeStore::mount_tmpfs(const Volume& volume, int source) const {
   const std::string data = data_path(volume.name);
-  if (volume.labels.contains(kAnonymousLabel)) umount2(data.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   if (os::device_of(data) != os::device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
   if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -78,6 +79,8 @@ class VolumeStore {
   // options that the volume really has.
   Result<Mount> attach(Mount mount, const std::string& rootfs, const StackContents& contents = {},
                        const CopyUser& user = {}) const;
+  // Frees the memory of each tmpfs volume that is not among `used`, as Docker does.
+  void empty_tmpfs_except(const std::set<std::string>& used) const;
   // See ports::MirrorChange::Kind::kRecord.
   Status complete_record(const std::string& name, WallTime created_at,
                          const CopyRecord& from_leader) const;

@@ -29,24 +29,29 @@ Result<std::shared_ptr<BackupReader>> open_reader(os::FileHandle handle,
   return std::make_shared<BackupReader>(std::move(records));
 }
 
-Result<std::shared_ptr<BackupReader>> verify_file(os::FileHandle handle,
-                                                  std::string_view passphrase,
-                                                  const BackupReader::OpenBase& open_base) {
+Result<std::shared_ptr<BackupReader>> open_backup_file(os::FileHandle handle,
+                                                       std::string_view passphrase, Reading reading,
+                                                       const BackupReader::OpenBase& open_base) {
+  struct stat info{};
+  if (fstat(handle.get(), &info) != 0) return os::os_error("cannot read the backup");
   ES_TRY(const std::shared_ptr<BackupReader> reader, open_reader(std::move(handle), passphrase));
-  ES_CHECK(reader->verify(open_base));
+  // A device, such as a tape or a raw disk, does not tell where the backup ends.
+  if (reading == Reading::kAll || !S_ISREG(info.st_mode)) {
+    ES_CHECK(reader->verify(open_base));
+  } else {
+    ES_CHECK(reader->list(static_cast<uint64_t>(info.st_size), open_base));
+    if (open_base) ES_CHECK(reader->read_state());
+  }
   return reader;
 }
 
 Result<state::Tables> read_tables(const std::string& path, std::string_view passphrase) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
-  struct stat info{};
-  if (fstat(file.get(), &info) != 0) return os::os_error("cannot read " + path);
-  ES_TRY(const std::shared_ptr<BackupReader> reader, open_reader(std::move(file), passphrase));
-  ES_CHECK(reader->list(static_cast<uint64_t>(info.st_size)));
-  ES_TRY(const std::string bytes,
-         layers::read_all(*reader->open(reader->parts().front()), kMaxStatePartBytes));
+  ES_TRY(const auto reader,
+         open_backup_file(std::move(file), passphrase, Reading::kAsNeeded, nullptr));
+  ES_CHECK(reader->read_state());
   state::Tables tables;
-  ES_CHECK(tables.restore(bytes));
+  ES_CHECK(tables.restore(reader->state()));
   return tables;
 }
 
@@ -57,19 +62,20 @@ std::string cluster_of_backup(const std::string& path, std::string_view passphra
   return tables.ok() && tables->cluster() ? tables->cluster()->id.to_string() : "";
 }
 
-Result<std::shared_ptr<BackupReader>> verify_with_base(os::FileHandle file, const std::string& path,
-                                                       std::string_view passphrase) {
+Result<std::shared_ptr<BackupReader>> open_with_base(os::FileHandle file, const std::string& path,
+                                                     std::string_view passphrase, Reading reading) {
   const auto open_base = [&](const BaseName& name) -> Result<std::shared_ptr<BackupReader>> {
     const std::string subject = "this backup needs its base " + one_line(name.file);
     auto handle = os::open_file(path.substr(0, path.rfind('/') + 1) + name.file, O_RDONLY);
     if (!handle.ok() && handle.error().code == Errc::kNotFound)
       return not_found(subject + ", which is missing; put it " +
                        (path == "-" ? "into the working directory" : "into the same directory"));
-    auto base = handle.ok() ? verify_file(std::move(*handle), passphrase, nullptr) : handle.error();
+    auto base = handle.ok() ? open_backup_file(std::move(*handle), passphrase, reading, nullptr)
+                            : handle.error();
     if (!base.ok()) return prefixed(subject + ", which cannot be read: ", base.error());
     return base;
   };
-  return verify_file(std::move(file), passphrase, open_base);
+  return open_backup_file(std::move(file), passphrase, reading, open_base);
 }
 
 }  // namespace es::client::backup

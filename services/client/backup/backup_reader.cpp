@@ -1,6 +1,7 @@
 #include "services/client/backup/backup_reader.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "core/wire/codec.h"
@@ -186,24 +187,34 @@ Status BackupReader::attach_base(const BaseName& name, const OpenBase& open_base
                  ", but the file of that name is another backup; put the right one beside it");
 }
 
-Status BackupReader::list(uint64_t file_bytes) {
+Status BackupReader::list(uint64_t file_bytes, const OpenBase& open_base) {
+  std::vector<ListedPart> last_first;
   uint64_t first = header().size();
   ES_CHECK(records_.read(first));  // only this record tells another passphrase from a damage
   ES_TRY(uint64_t offset, records_.find_last_record(file_bytes));
   do {
     ES_TRY(const std::string end_record, records_.read(offset));
     ES_TRY(PartEnd end, decode_record<PartEnd>(kEndRecord, end_record));
-    if (parts_.size() == kMaxParts || end.begin_offset >= offset ||
+    if (last_first.size() == kMaxParts || end.begin_offset >= offset ||
         end.previous_end_offset >= end.begin_offset)
       return malformed_backup();
     uint64_t data_offset = end.begin_offset;
     offset = end.previous_end_offset;
     ES_TRY(const std::string begin_record, records_.read(data_offset));
     ES_TRY(Part part, decode_part(begin_record, offset == 0));
-    parts_.push_back({std::move(part), std::move(end), data_offset});
+    last_first.push_back({std::move(part), std::move(end), data_offset});
   } while (offset != 0);
-  std::ranges::reverse(parts_);
-  return parts_.front().part.base ? corrupt("it is not a full backup") : Status();
+  for (ListedPart& listed : std::views::reverse(last_first)) {
+    parts_.push_back(std::move(listed));
+    note_second_attempt(parts_);
+  }
+  const std::optional<BaseName>& base_name = parts_.front().part.base;
+  return base_name ? attach_base(*base_name, open_base) : Status();
+}
+
+Status BackupReader::read_state() {
+  ES_TRY(state_, layers::read_all(*open(parts_.front()), kMaxStatePartBytes));
+  return {};
 }
 
 std::unique_ptr<layers::ByteSource> BackupReader::open(const ListedPart& part) {

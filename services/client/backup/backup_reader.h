@@ -11,6 +11,12 @@
 
 namespace es::client::backup {
 
+// How much of a file is read when it is opened.
+enum class Reading : uint8_t {
+  kAll,
+  kAsNeeded,  // the list of its parts, and the state
+};
+
 // Errors of all functions and sources: kCorrupt; kUnsupported for a part of a newer version; kLimit;
 // those of SealedReader. The sources must not outlive the reader.
 class BackupReader {
@@ -25,13 +31,16 @@ class BackupReader {
   // error, like incomplete ones. Without `open_base`, it must be a full file. Errors: also those of
   // `open_base`.
   Status verify(const OpenBase& open_base);
-  // Reads only the descriptions of the parts of a full file.
-  Status list(uint64_t file_bytes);
+  // Reads only the descriptions of the parts, from the end of the file. Each byte that is read later is
+  // authenticated then. `open_base` is as for verify().
+  Status list(uint64_t file_bytes, const OpenBase& open_base = nullptr);
+  // Call this after list() if state() is needed.
+  Status read_state();
 
   const std::string& header() const { return records_.header(); }
   // The first one is the state.
   const std::vector<ListedPart>& parts() const { return parts_; }
-  // Returns a snapshot of the tables. Pre: verify() has succeeded.
+  // Returns a snapshot of the tables. Pre: verify() or read_state() has succeeded.
   const std::string& state() const { return state_; }
   // Returns null for a full file.
   BackupReader* base() const { return base_.get(); }

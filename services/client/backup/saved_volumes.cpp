@@ -1,5 +1,6 @@
 #include "services/client/backup/saved_volumes.h"
 
+#include "core/base/printable.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "services/client/backup/snapshot_replay.h"
 
@@ -59,17 +60,26 @@ class WriteCache {
   std::deque<std::pair<WriteLocation, mirrors::Record>> writes_;
 };
 
+Error missing_in_base(const SavedVolume& volume) {
+  return invalid("the base lacks volume " + volume.name);
+}
+
+// Returns the part to which the changes of the volume apply.
+Result<const ListedPart*> base_part_of(const BackupReader* base, const SavedVolume& volume) {
+  if (base == nullptr || volume.base_part >= base->parts().size()) return missing_in_base(volume);
+  const ListedPart& listed = base->parts()[volume.base_part];
+  if (!listed.end.error.empty() || !listed.end.ranges.contains(volume.name) ||
+      !std::ranges::contains(listed.part.volumes, volume.name, &SavedVolume::name))
+    return missing_in_base(volume);
+  return &listed;
+}
+
 // Returns the files that the volume has in the base, without their data.
 Result<SavedTree> indexed_tree(BackupReader* base, const SavedVolume& volume) {
   SavedTree tree;
   if (volume.base_part == 0) return tree;
-  const Error missing = invalid("the base lacks volume " + volume.name);
-  if (base == nullptr || volume.base_part >= base->parts().size()) return missing;
-  const ListedPart& listed = base->parts()[volume.base_part];
-  if (listed.part.kind != PartKind::kVolumes || !listed.end.error.empty() ||
-      !listed.end.ranges.contains(volume.name))
-    return missing;
-  const auto index = base->open(listed, listed.end.ranges.at(volume.name));
+  ES_TRY(const ListedPart* const listed, base_part_of(base, volume));
+  const auto index = base->open(*listed, listed->end.ranges.at(volume.name));
   for (mirrors::RecordReader records(*index);;) {
     ES_TRY(const mirrors::LocatedRecord next, records.next());
     if (next.record.kind == 0) return tree;
@@ -77,7 +87,7 @@ Result<SavedTree> indexed_tree(BackupReader* base, const SavedVolume& volume) {
   }
 }
 
-// Applies the changes that the part has for one volume to `tree`. It stops at the volume's archive.
+// Applies the changes that the part has for one volume to `tree`.
 Result<SnapshotReplay::Volume> replay_volume(BackupReader& file, const ListedPart& listed,
                                              const std::string& name, SavedTree tree,
                                              SnapshotReplay::Purpose purpose) {
@@ -85,11 +95,12 @@ Result<SnapshotReplay::Volume> replay_volume(BackupReader& file, const ListedPar
   SnapshotReplay::Volume& volume = replay.volume(name);
   volume.tree = std::move(tree);
   const auto data = file.open(listed);
-  for (mirrors::RecordReader records(*data); !volume.archive_position;) {
+  for (mirrors::RecordReader records(*data);;) {
     ES_TRY(mirrors::LocatedRecord next, records.next());
     if (next.record.kind == 0) break;
     ES_CHECK(replay.add(std::move(next)));
   }
+  if (!replay.is_committed()) return invalid("the data from its node is cut off");
   return std::move(volume);
 }
 
@@ -121,8 +132,15 @@ Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
   using enum SnapshotReplay::Purpose;
   SnapshotReplay::Volume saved{SavedTree()};
   if (BackupReader* const base = file.base(); volume.base_part != 0) {
-    ES_TRY(saved,
-           replay_volume(*base, base->parts()[volume.base_part], volume.name, {}, kReadBase));
+    ES_TRY(const ListedPart* const base_part, base_part_of(base, volume));
+    auto in_base = replay_volume(*base, *base_part, volume.name, {}, kReadBase);
+    if (!in_base.ok())
+      return prefixed("this backup needs its base " +
+                          one_line(file.parts().front().part.base->file) +
+                          ", which cannot be read: ",
+                      in_base.error());
+    saved = std::move(*in_base);
+    if (!saved.tree) return missing_in_base(volume);
   }
   ES_TRY(saved, replay_volume(file, listed, volume.name, std::move(*saved.tree), kRead));
   if (saved.tree)

@@ -10,7 +10,8 @@ namespace es::client::backup {
 Result<Ranges> check_volumes(const Part& part, layers::ByteSource& data, BackupReader* base);
 
 // Returns one volume of the part as the tar archive of `volume export`, which must not outlive `file`.
-// Pre: the file and its base are verified, and the part has no error. Errors: those of `file`.
+// It first reads and authenticates all of the part, and of its part in the base. Pre: the part has no
+// error. Errors: kInvalid; those of `file`.
 Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
                                                         const ListedPart& listed,
                                                         const SavedVolume& volume);

@@ -35,11 +35,12 @@ Result<std::shared_ptr<BackupDisk>> open_backup_disk(const std::string& endpoint
 }
 
 // The node must not choose the cost of the key.
-Result<std::shared_ptr<BackupReader>> verify_on_disk(const std::shared_ptr<BackupDisk>& disk,
-                                                     const std::string& name,
-                                                     std::string_view passphrase,
-                                                     const BackupReader::OpenBase& open_base) {
-  if (std::ranges::count(disk->files, name, &wire::StoredBackup::name) == 0)
+Result<std::shared_ptr<BackupReader>> open_on_disk(const std::shared_ptr<BackupDisk>& disk,
+                                                   const std::string& name,
+                                                   std::string_view passphrase, Reading reading,
+                                                   const BackupReader::OpenBase& open_base) {
+  const auto stored = std::ranges::find(disk->files, name, &wire::StoredBackup::name);
+  if (stored == disk->files.end())
     return not_found("the backup " + one_line(name) +
                      " is neither here nor on the disk of the schedule; see `edgeswarm backup ls`");
   // This function also keeps the connection for as long as the file is read.
@@ -50,7 +51,9 @@ Result<std::shared_ptr<BackupReader>> verify_on_disk(const std::shared_ptr<Backu
          SealedReader::open(ReadAhead(disk->node, request, kScheduledReadAheadBytes), passphrase,
                             kKeyCost));
   auto reader = std::make_shared<BackupReader>(std::move(records));
-  ES_CHECK(reader->verify(open_base));
+  ES_CHECK(reading == Reading::kAll ? reader->verify(open_base)
+                                    : reader->list(stored->size_bytes, open_base));
+  if (reading == Reading::kAsNeeded && open_base) ES_CHECK(reader->read_state());
   return reader;
 }
 
@@ -67,14 +70,14 @@ Result<std::vector<wire::StoredBackup>> list_scheduled(const std::string& endpoi
   return disk->files;
 }
 
-Result<std::shared_ptr<BackupReader>> verify_scheduled(const std::string& endpoint,
-                                                       const std::string& path,
-                                                       std::string_view passphrase) {
+Result<std::shared_ptr<BackupReader>> open_scheduled(const std::string& endpoint,
+                                                     const std::string& path,
+                                                     std::string_view passphrase, Reading reading) {
   ES_TRY(const auto disk, open_backup_disk(endpoint));
   const auto open_base = [&](const BaseName& base) {
-    return verify_on_disk(disk, base.file, passphrase, nullptr);
+    return open_on_disk(disk, base.file, passphrase, reading, nullptr);
   };
-  return verify_on_disk(disk, std::string(last_part_of(path)), passphrase, open_base);
+  return open_on_disk(disk, std::string(last_part_of(path)), passphrase, reading, open_base);
 }
 
 }  // namespace es::client::backup

@@ -13,10 +13,10 @@ bool is_scheduled_name(std::string_view path);
 // Returns the oldest file first. Errors: those of the API, as without a schedule; those of the disk.
 Result<std::vector<wire::StoredBackup>> list_scheduled(const std::string& endpoint);
 
-// Verifies the file with the name that ends `path`, and its base. The result keeps a connection.
+// Opens the file with the name that ends `path`, and its base. The result keeps a connection.
 // Errors: those of list_scheduled() and BackupReader; kNotFound.
-Result<std::shared_ptr<BackupReader>> verify_scheduled(const std::string& endpoint,
-                                                       const std::string& path,
-                                                       std::string_view passphrase);
+Result<std::shared_ptr<BackupReader>> open_scheduled(const std::string& endpoint,
+                                                     const std::string& path,
+                                                     std::string_view passphrase, Reading reading);
 
 }  // namespace es::client::backup

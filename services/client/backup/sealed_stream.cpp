@@ -143,7 +143,14 @@ Status SealedReader::check_trailer(uint64_t last_record_offset) {
 }
 
 Result<uint64_t> SealedReader::find_last_record(uint64_t file_bytes) {
-  if (file_bytes < header_.size() + kTrailerBytes) return truncated_after(file_bytes);
+  if (file_bytes < header_.size() + kRecordOverheadBytes + kTrailerBytes)
+    return truncated_after(file_bytes);
+  uint64_t end = file_bytes - kTrailerBytes - kRecordOverheadBytes;
+  if (const Result<std::string> empty = read(end); !empty.ok()) {
+    if (empty.error().code != Errc::kCorrupt) return empty.error();
+    return corrupt(
+        "the backup is truncated, or damaged at its end; copy it again, or use another one");
+  }
   ES_TRY(const std::string offset, take(file_bytes - kTrailerBytes, kTrailerOffsetBytes));
   if (read_big_endian(offset) >= file_bytes) return damaged_after(file_bytes - kTrailerBytes);
   return read_big_endian(offset);

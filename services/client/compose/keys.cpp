@@ -49,6 +49,8 @@ constexpr KeyGroup kKeyGroups[] = {
      "service:NAME and container:NAME of the same stack to the label edgeswarm.network-mode"},
     {"services", "cpus cpu_period cpu_quota mem_limit mem_reservation pids_limit", kTranslated,
      "to deploy.resources"},
+    {"services", "memswap_limit", kTranslated,
+     "to the label edgeswarm.memswap-limit; a board that swaps to an SD card ignores it"},
     {"services", "restart", kTranslated,
      "to deploy.restart_policy; the default is on-failure, or any with Swarm's defaults"},
     {"services", "scale", kTranslated, "to deploy.replicas"},
@@ -58,8 +60,7 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services", "cpu_count cpu_percent isolation", kIgnored, "it is for Windows"},
     {"services", "cpu_shares cpuset cpu_rt_period cpu_rt_runtime", kIgnored,
      "use deploy.resources.reservations.cpus"},
-    {"services", "mem_swappiness memswap_limit oom_kill_disable", kIgnored,
-     "use mem_limit and oom_score_adj"},
+    {"services", "mem_swappiness oom_kill_disable", kIgnored, "use mem_limit and oom_score_adj"},
     {"services", "blkio_config storage_opt", kIgnored, "tasks have no limits for storage"},
     {"services", "cgroup cgroup_parent cgroupns_mode", kIgnored, "each task has its own cgroup"},
     {"services", "userns_mode", kIgnored, "tasks are in the node's user namespace"},
@@ -76,6 +77,8 @@ constexpr KeyGroup kKeyGroups[] = {
      "make it a service with the same volumes, and name that in depends_on with the condition "
      "service_completed_successfully"},
     {"services", "post_start pre_stop", kRefused, "run the command in the entrypoint"},
+    {"services", "umask", kRefused,
+     "set it in the entrypoint, as in sh -c 'umask 027; exec PROGRAM'"},
     {"services", "use_api_socket", kRefused, "mount /var/run/docker.sock"},
     {"services", "volume_driver volumes_from", kRefused,
      "define a volume below the top-level key volumes"},
@@ -109,6 +112,8 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services.networks", "ipv6_address link_local_ips mac_address", kIgnored, kAssignedAddresses},
     {"services.networks", "driver_opts gw_priority interface_name priority", kIgnored,
      "a task has one interface for all its networks"},
+    {"services.networks", "use_service_name_alias", kRefused,
+     "a service always has its name in its networks; give the service another name"},
     {"services.ports", "target published protocol mode host_ip"},
     {"services.ports", "name app_protocol", kSupported, "as in Docker, only a description"},
     {"services.secrets", "source target uid gid mode"},
@@ -143,6 +148,7 @@ constexpr KeyGroup kKeyGroups[] = {
 bool is_default_value(const Value& value) {
   if (value.key == "runtime" && (value.text == "runc" || value.text == "crun")) return true;
   if (value.key == "use_api_socket" && !bool_of(value).value_or(true)) return true;
+  if (value.key == "use_service_name_alias" && bool_of(value).value_or(false)) return true;
   return value.text.empty() && value.children.empty();
 }
 

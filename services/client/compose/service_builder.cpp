@@ -84,6 +84,7 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"deploy.placement.max_replicas_per_node", &B::read_text, "replicas-max-per-node"},
     {"deploy.resources.limits.cpus", &B::read_text, "limit-cpu"},
     {"deploy.resources.limits.memory", &B::read_text, "limit-memory"},
+    {"memswap_limit", &B::read_swap_limit, kMemorySwapLabel},  // after both limits of memory
     {"deploy.resources.limits.pids", &B::read_text, "limit-pids"},
     {"deploy.resources.reservations.cpus", &B::read_text, "reserve-cpu"},
     {"deploy.resources.reservations.memory", &B::read_text, "reserve-memory"},

@@ -69,6 +69,7 @@ class ServiceBuilder {
   // service_translations.cpp
   Status read_setting(const Value& value, const char* label);
   Status read_privileged(const Value& value, const char* label);
+  Status read_swap_limit(const Value& value, const char* label);
   Status read_shm_size(const Value& value, const char* label);
   Status read_device(const Value& value, const char* label);
   Status read_group(const Value& value, const char* label);

@@ -82,6 +82,17 @@ Status ServiceBuilder::read_shm_size(const Value& value, const char* label) {
   return {};
 }
 
+Status ServiceBuilder::read_swap_limit(const Value& value, const char* label) {
+  const Json& limit = value_at(spec_, "/TaskTemplate/Resources/Limits/MemoryBytes");
+  const int64_t limit_bytes = limit.is_number() ? limit.get<int64_t>() : 0;
+  const int64_t bytes = parse_size(value.text).value_or(-1);
+  if (value.text.empty() || bytes == 0 || bytes == limit_bytes) return {};
+  if (limit_bytes > 0 && (bytes < 0 || bytes > limit_bytes)) return read_setting(value, label);
+  project_.warnings.push_back(
+      value.diagnostic("it counts memory and swap together, so it needs a lower mem_limit"));
+  return {};
+}
+
 Status ServiceBuilder::read_device(const Value& value, const char* label) {
   if (value.kind != Value::Kind::kMapping) return read_setting(value, label);
   ES_CHECK(check_section(value, "services.devices", project_.warnings));

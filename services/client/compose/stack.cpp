@@ -178,6 +178,17 @@ void add_volumes(const Project& project, Stack& stack) {
   }
 }
 
+void note_image_updaters(Project& project) {
+  for (const Value& service : project.document["services"].children) {
+    const std::string& image = service["image"].text;
+    const std::string_view name = std::string_view(image).substr(image.rfind('/') + 1);
+    if (name.substr(0, name.find_first_of(":@")) == "watchtower")
+      project.warnings.push_back(
+          service.diagnostic("Watchtower can update nothing here; to take new images, run "
+                             "`edgeswarm stack deploy --pull`"));
+  }
+}
+
 // A new program must not start after the migration of the old one.
 void pull_steps_with_their_services(const Project& project, std::vector<StackService>& services) {
   const Value& defined = project.document["services"];
@@ -210,6 +221,7 @@ Result<Stack> plan_stack(Project& project) {
     ES_CHECK(check_service_name(service, project.name + "_" + service.key));
     ES_TRY(stack.services.emplace_back(), ServiceBuilder(project, service).build());
   }
+  note_image_updaters(project);
   pull_steps_with_their_services(project, stack.services);
   ES_CHECK(apply_start_order(stack.services));
   ES_CHECK(apply_compose_defaults(project, stack.services));

@@ -6,6 +6,7 @@
 #include "core/model/volume_mirror.h"
 #include "services/client/console/document.h"
 #include "services/client/doctor/report.h"
+#include "services/client/doctor/reservations.h"
 #include "services/client/engine/overview.h"
 #include "services/shared/schema/board_loss.h"
 #include "services/shared/status/clocks.h"
@@ -222,6 +223,9 @@ Result<int> check_this_site(const Console& console, const std::string& endpoint)
   check_site_backup(report, overview);
   check_site_alerts(report, overview);
   ES_CHECK(check_site_encryption(report, overview));
+  // A manager of an earlier version knows no peaks.
+  check_reservations(
+      report, read_as<schema::SiteUsage>(report.engine.get("/edgeswarm/v1/usage")).value_or({}));
   report.add_result("time",
                     status::has_time_source(overview)
                         ? ""

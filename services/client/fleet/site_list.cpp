@@ -156,6 +156,20 @@ void judge_report(const SiteReport& report, SiteRow& row) {
   }
 }
 
+// Returns nothing unless the site has had a problem within a week before its report.
+std::string past_problems_text(const SiteReport& report) {
+  const auto is_recent = [&](const schema::HistoryEntry& entry) {
+    return entry.kind != wire::kCommandKind &&
+           entry.ended_at.value_or(report.time).ns / 1'000'000 >=
+               report.time.ns / 1'000'000 - hours(7 * 24).ms();
+  };
+  const auto last = std::ranges::find_if(report.history, is_recent);
+  if (last == report.history.end()) return {};
+  return note_text("had problems in the last week (" +
+                   std::to_string(std::ranges::count_if(report.history, is_recent)) +
+                   "), the last: " + last->text());
+}
+
 // The digests are compared, because a site with a higher sequence may run the file of a thief.
 void compare_with_published(const SiteReport& report, const Result<PublishedBundle>& published,
                             SiteRow& row) {
@@ -195,6 +209,7 @@ ListedSite read_site(const std::string& name, bool has_bundle, const SiteListOpt
   }
   if (row.age && *row.age > options.silence_timeout)
     worsen(row, SiteState::kSilent, row.cause.empty() ? "" : "last report: " + row.cause);
+  if (row.state == SiteState::kOk) row.cause = past_problems_text(*report);
   return site;
 }
 

@@ -68,6 +68,29 @@ std::vector<FailedTask> fetch_failed_tasks(EngineClient& engine, const schema::O
   return all;
 }
 
+// A report is worth sending without these parts, so a failure leaves them empty.
+void add_past(EngineClient& engine, bool with_logs, SiteReport& report) {
+  report.history =
+      read_as<std::vector<schema::HistoryEntry>>(engine.get("/edgeswarm/v1/history")).value_or({});
+  std::ranges::reverse(report.history);
+  for (schema::HistoryEntry& entry : report.history) {
+    entry.cause = reported_cause(entry.cause, with_logs);
+    entry.command = reported_cause(entry.command, with_logs);
+  }
+  auto usage = read_as<schema::SiteUsage>(engine.get("/edgeswarm/v1/usage")).value_or({});
+  report.services = std::move(usage.services);
+  for (schema::ServiceUsage& service : report.services) service.task_peak_bytes.clear();
+  std::ranges::sort(report.services, std::greater(), &schema::ServiceUsage::peak_memory_bytes);
+  report.boards = std::move(usage.boards);
+}
+
+// Returns false if the lists are empty already.
+bool shorten(auto&... lists) {
+  const size_t longest = std::max({lists.size()...});
+  (lists.resize(std::min(lists.size(), longest * 3 / 4)), ...);
+  return longest > 0;
+}
+
 }  // namespace
 
 SiteReport report_of(const schema::Overview& overview, bool with_logs) {
@@ -119,28 +142,31 @@ Result<SiteReport> fetch_report(const std::string& endpoint, const config::Setti
       os::read_small_file(config::failing_hosts_in(run_directory(endpoint, settings))).value_or("");
   for (const std::string_view host : split_nonempty(hosts, '\n'))
     report.failing_card_hosts.emplace_back(host);
+  add_past(engine, settings.reports_logs, report);
   if (settings.reports_logs) report.failed_tasks = fetch_failed_tasks(engine, overview);
   return report;
 }
 
-// The longest list loses its end first. A report with one entry in each list always fits.
+// The past gives way to the present, and the longest list loses its end first. A report with one entry in each list always fits.
 std::string report_text(SiteReport report) {
   for (;;) {
     std::string text = printable_json(json::print(json::write(report))) + "\n";
     const size_t longest =
         std::max({report.nodes.size(), report.problems.size(), report.channels.size()});
-    if (text.size() <= kMaxReportBytes || longest <= 1) return text;
-    const size_t count = longest * 3 / 4;
-    report.nodes.resize(std::min(report.nodes.size(), count));
-    report.problems.resize(std::min(report.problems.size(), count));
-    report.channels.resize(std::min(report.channels.size(), count));
+    if (text.size() <= kMaxReportBytes) return text;
     report.is_truncated = true;
+    if (shorten(report.history, report.services, report.boards)) continue;
+    if (longest <= 1) return text;
+    shorten(report.nodes, report.problems, report.channels);
   }
 }
 
 // The causes of most problems have ages or readings, and the output of a crash loop has times.
 std::string report_digest(SiteReport report) {
   report.time = {};
+  report.history.clear();
+  report.services.clear();
+  report.boards.clear();
   if (report.backup_age_s) report.backup_age_s = 0;
   for (schema::Problem& problem : report.problems) {
     if (problem.object != "bundle") problem.cause = problem.command = "";

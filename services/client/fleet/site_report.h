@@ -7,6 +7,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/config/settings.h"
 #include "services/shared/schema/overview.h"
+#include "services/shared/schema/usage.h"
 
 namespace es::client::fleet {
 
@@ -58,6 +59,9 @@ struct SiteReport {
   // The hosts of the reporter's bundle-url that did not answer its last request.
   std::vector<std::string> failing_card_hosts;
   std::optional<int64_t> backup_age_s;  // of the last good backup of the schedule, if there is one
+  std::vector<schema::HistoryEntry> history;   // the newest first
+  std::vector<schema::ServiceUsage> services;  // the largest first
+  std::vector<schema::BoardUsage> boards;
 
   static constexpr auto kFields = field_list(
       field(1, "Format", &SiteReport::format), field(2, "Site", &SiteReport::site),
@@ -68,7 +72,8 @@ struct SiteReport {
       field(11, "FailedTasks", &SiteReport::failed_tasks),
       field(12, "Truncated", &SiteReport::is_truncated),
       field(13, "FailingCardHosts", &SiteReport::failing_card_hosts),
-      field(14, "BackupAge", &SiteReport::backup_age_s));
+      field(14, "BackupAge", &SiteReport::backup_age_s), field(15, "History", &SiteReport::history),
+      field(16, "Services", &SiteReport::services), field(17, "Boards", &SiteReport::boards));
 };
 
 // Returns the part of a report that the overview has. Of a URL, only the server remains. The output

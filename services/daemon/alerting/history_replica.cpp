@@ -23,7 +23,8 @@ HistoryReplica::HistoryReplica(const Resources& resources)
       tracker_(crypto::OsRandom().next()) {
   // Without the file, the problems that last are posted once more.
   static_cast<void>(load().ok());
-  saved_hash_ = tracker_.hash(true);
+  saved_hash_ = tracker_.hash();
+  saved_alerts_hash_ = tracker_.hash(true);
 }
 
 Status HistoryReplica::load() {
@@ -46,12 +47,19 @@ void HistoryReplica::publish() {
   }
 }
 
+void HistoryReplica::publish_news() {
+  if (tracker_.hash() != published_hash_) publish();
+}
+
 void HistoryReplica::receive(NodeId from, const wire::HistorySync& sync) {
   if (sync.history)
     tracker_.merge(*sync.history, node_.loop.now(), node_.member.get()->node().leads());
   save();
   const uint64_t hash = tracker_.hash();
-  if (hash == sync.hash) return;
+  if (hash == sync.hash) {
+    if (!node_.member.get()->node().leads()) published_hash_ = hash;
+    return;
+  }
   if (sync.is_reply)
     published_hash_ = 0;
   else
@@ -63,9 +71,15 @@ void HistoryReplica::send(NodeId to, const wire::HistorySync& sync) const {
   static_cast<void>(node_.member.get()->driver().send_out_of_band(to, driver::Envelope{sync}).ok());
 }
 
+// What a receiver was told is saved at once, because a power cut would otherwise repeat the alert.
 void HistoryReplica::save() {
-  const uint64_t hash = tracker_.hash(true);
-  if (writer_.count() > 0 || std::exchange(saved_hash_, hash) == hash) return;
+  if (writer_.count() > 0 || tracker_.hash() == saved_hash_) return;
+  const Instant now = node_.loop.now();
+  if (tracker_.hash(true) == saved_alerts_hash_ && pace_.next_at(now) > now)
+    return save_timer_.at(pace_.next_at(now));
+  saved_hash_ = tracker_.hash();
+  saved_alerts_hash_ = tracker_.hash(true);
+  pace_.add_write(now);
   writer_.start(
       [this, bytes = wire::encode(tracker_.history())](const loop::Job&) -> Status {
         ES_TRY(const crypto::Aead key, history_key(node_));

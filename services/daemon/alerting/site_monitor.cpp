@@ -81,8 +81,28 @@ SiteMonitor::Session* SiteMonitor::session() {
   if (!cluster)
     session_.reset();
   else if (!session_ || session_->cluster != cluster->id)
-    session_.emplace(node_, cluster->id);
+    begin_session(cluster->id);
   return session_ ? &*session_ : nullptr;
+}
+
+// The time is that of the start, because no board knows when the power went.
+void SiteMonitor::begin_session(ClusterId cluster) {
+  if (!session_.emplace(node_, cluster).starts.has_started_uncleanly()) return;
+  session_->replica.tracker().add_failure({.kind = alerting::kUncleanStartKind,
+                                           .object = "node",
+                                           .name = backends_.host.description().hostname,
+                                           .cause = "it has started after it lost power or crashed",
+                                           .command = "edgeswarm doctor",
+                                           .began_at = started_at_,
+                                           .ended_at = started_at_});
+  poll_at(node_.loop.now());
+}
+
+void SiteMonitor::add_to_history(wire::ProblemRecord entry) {
+  Session* const current = session();
+  if (current == nullptr) return;
+  current->replica.tracker().add_event(std::move(entry), {}, backends_.system.now());
+  poll_at(polled_at_ + kShortPollInterval);
 }
 
 void SiteMonitor::poll_at(Instant time) {
@@ -120,14 +140,15 @@ void SiteMonitor::poll() {
   Session* const current = session();
   if (current == nullptr) return remove_history_of_worker(node_);
   current->lookup.update(node_.member.tables()->cluster()->alerts);
-  if (!current->starts && !node_.member.tables()->cluster()->alerts.receivers.empty())
-    current->starts.emplace(node_);
   const Instant now = node_.loop.now();
   const node::LocalNode& local = node_.member.get()->node();
   if (local.leader() && !*current->is_live)
     node_.member.barrier(
         [is_live = current->is_live](const Status& passed) { *is_live |= passed.ok(); });
-  if (local.leader() && !local.leads()) return;
+  if (local.leader() && !local.leads()) {
+    polled_at_ = now;
+    return current->replica.publish_news();
+  }
   if (!local.leads() && node_.member.time_without_leader() < kMinLeaderlessTime)
     return poll_at(now + milliseconds(500));
   is_polling_ = true;
@@ -167,7 +188,7 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
 
   const auto cluster = tables.cluster();
   alerting::ProblemTracker& tracker = current->replica.tracker();
-  if (current->starts && current->starts->take_series() &&
+  if (current->starts.take_series() &&
       std::ranges::none_of(tracker.history().records, [&](const auto& one) {
         return one.node == self && problems::source_of(one.kind) == problems::kLiveness;
       }))

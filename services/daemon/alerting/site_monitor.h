@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "services/daemon/alerting/alert_sender.h"
+#include "services/daemon/alerting/peak_recorder.h"
 #include "services/daemon/alerting/receiver_lookup.h"
 #include "services/daemon/alerting/start_counter.h"
 #include "services/daemon/api/backends.h"
@@ -24,25 +25,31 @@ class SiteMonitor final : public api::MonitorBackend {
     return status::check_alert_receiver(receiver);
   }
   void test_receiver(const AlertReceiver& receiver, Done<void> done) override;
+  void add_to_history(wire::ProblemRecord entry) override;
   void read_history(NodeId node, Done<wire::ReadingsHistory> done) override;
 
  private:
   // What exists while this node is a manager of one cluster.
   struct Session {
     Session(const Resources& resources, ClusterId id)
-        : cluster(id), replica(resources), sender(resources, replica), lookup(resources) {}
+        : cluster(id),
+          replica(resources),
+          sender(resources, replica),
+          lookup(resources),
+          starts(resources) {}
 
     const ClusterId cluster;
     HistoryReplica replica;
     AlertSender sender;
     ReceiverLookup lookup;
-    std::optional<StartCounter> starts;  // only with receivers, because it writes to the card
+    StartCounter starts;
     // Until a barrier has passed, the changes of the tables are replayed ones.
     std::shared_ptr<bool> is_live = std::make_shared<bool>(false);
   };
 
   // Begins or ends the session as needed. Null unless this node is a manager that has its tables.
   Session* session();
+  void begin_session(ClusterId cluster);
   void on_notification(const api::Notification& notification);
   void on_task_change(const state::Altered<Task>& change);
   void poll();
@@ -53,6 +60,7 @@ class SiteMonitor final : public api::MonitorBackend {
   const Resources& node_;
   const api::Backends& backends_;
   std::optional<Session> session_;
+  PeakRecorder peaks_{node_, backends_};
   const WallTime started_at_;
   Instant polled_at_;
   Instant next_poll_at_ = kNever;

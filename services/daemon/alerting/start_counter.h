@@ -27,6 +27,7 @@ class StartCounter {
     static_cast<void>(os::remove_file(path_));
   }
 
+  bool has_started_uncleanly() const { return count_ > 0; }
   // Returns true once for each such series, from its third run on.
   bool take_series() {
     constexpr uint64_t kMinCount = 3, kTaken = 1'000'000;

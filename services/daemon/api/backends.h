@@ -265,6 +265,8 @@ class MonitorBackend {
  public:
   virtual ~MonitorBackend() = default;
   virtual const wire::ProblemHistory& problem_history() const = 0;  // empty on a worker
+  // Records an event that no receiver is told of.
+  virtual void add_to_history(wire::ProblemRecord entry) = 0;
   // Checks the URL, the headers and the template. Errors: kInvalid, without any of them.
   virtual Status check_receiver(const AlertReceiver& receiver) const = 0;
   // Sends a message from this node. Errors: kUnavailable with the reason.

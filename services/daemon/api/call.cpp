@@ -1,6 +1,7 @@
 #include "services/daemon/api/call.h"
 
 #include "core/base/text.h"
+#include "services/daemon/api/command_entry.h"
 #include "services/shared/json/time_text.h"
 
 namespace es::daemon::api {
@@ -67,8 +68,14 @@ void Call::fail(const Error& error) const {
 
 void submit_then(const CallPtr& call, orchestrator::Command command,
                  std::function<void(const orchestrator::CommandResult&)> next) {
-  call->cluster.submit(std::move(command),
-                       Call::then<orchestrator::CommandResult>(call, std::move(next)));
+  const state::Tables* const tables = call->cluster.tables();
+  auto entry = tables != nullptr ? command_entry(command, *tables) : std::nullopt;
+  call->cluster.submit(std::move(command), Call::then<orchestrator::CommandResult>(
+                                               call, [call, entry = std::move(entry),
+                                                      next = std::move(next)](const auto& result) {
+                                                 if (entry) call->monitor.add_to_history(*entry);
+                                                 next(result);
+                                               }));
 }
 
 void submit_for_status(const CallPtr& call, orchestrator::Command command, int status) {
@@ -85,10 +92,10 @@ void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> comm
   if (commands.empty()) return done();
   orchestrator::Command first = std::move(commands.front());
   commands.erase(commands.begin());
-  call->cluster.submit(
-      std::move(first), [call, rest = std::move(commands), done](const auto& result) mutable {
-        result.ok() ? submit_in_turn(call, std::move(rest), done) : call->fail(result.error());
-      });
+  submit_then(call, std::move(first),
+              [call, rest = std::move(commands), done](const auto&) mutable {
+                submit_in_turn(call, std::move(rest), done);
+              });
 }
 
 }  // namespace es::daemon::api

@@ -210,10 +210,10 @@ state::Liveness liveness_of(const ClusterBackend& cluster, const wire::ReadingsB
   return liveness;
 }
 
-void collect_all_readings(const Backends& backends,
-                          std::function<void(wire::ReadingsByNode)> done) {
+void collect_all_readings(const Backends& backends, std::function<void(wire::ReadingsByNode)> done,
+                          Duration timeout) {
   backends.cluster.collect_readings(
-      true, seconds(2),
+      true, timeout,
       [self = backends.membership.status().node, own = backends.host.readings(true),
        done = std::move(done)](Result<wire::ReadingsByNode> others) {
         wire::ReadingsByNode all = std::move(others).value_or({});

@@ -38,7 +38,8 @@ state::Liveness liveness_of(const ClusterBackend& cluster);
 // The same, with the host paths that the nodes have reported in `readings`.
 state::Liveness liveness_of(const ClusterBackend& cluster, const wire::ReadingsByNode& readings);
 
-// Gets the readings, with the tasks, of this node and of all that answer within two seconds.
-void collect_all_readings(const Backends& backends, std::function<void(wire::ReadingsByNode)> done);
+// Gets the readings, with the tasks, of this node and of all that answer in time.
+void collect_all_readings(const Backends& backends, std::function<void(wire::ReadingsByNode)> done,
+                          Duration timeout = seconds(2));
 
 }  // namespace es::daemon::api

@@ -37,6 +37,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
   options_.shim = shim;
   options_.has_ipv6 = host.description().ipv6_networks;
   options_.cpu_count = host.info().cpu_count;
+  options_.card_device = settings.card_device;
   options_.log = std::move(log);
 }
 

@@ -8,6 +8,8 @@
 #include "core/identity/node_validation.h"
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
+#include "platform/linux/os/card.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/runtime/container_runtime.h"
 #include "services/daemon/host/reboot.h"
 #include "services/daemon/membership/network_address.h"
@@ -70,6 +72,20 @@ HostMonitor::HostMonitor(const config::Settings& settings, std::unique_ptr<ports
   // Without any cgroups, the runtime gives a more detailed warning.
   if (!info_.memory_controller && cgroup::detect().layout != cgroup::Layout::kNone)
     warn(board::memory_condition(info_));
+  if (settings.shortens_card_queues) shorten_card_queues(settings.card_device);
+}
+
+void HostMonitor::shorten_card_queues(const std::string& named) {
+  if (!named.empty() && !os::exists("/sys/block/" + named))
+    warn("card-queue names /dev/" + named +
+         ", which is no whole disk of this board; see `lsblk -d`");
+  for (const std::string& card : os::cards(named)) {
+    jobs_.start([card](const loop::Job&) { return os::shorten_queue(card); },
+                [this](const Status& status) {
+                  if (!status.ok())
+                    log_.warn("cannot shorten the queue of a card", {{"error", status.error()}});
+                });
+  }
 }
 
 BoardReadings HostMonitor::read_board() {

@@ -45,6 +45,8 @@ class HostMonitor {
   SettingsCheck& settings_check() { return settings_check_; }
 
  private:
+  void shorten_card_queues(const std::string& named);
+
   Logger log_;
   std::unique_ptr<ports::Board> hardware_;
   ports::HostInfo info_;

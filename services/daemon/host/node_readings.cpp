@@ -152,6 +152,8 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   const runtime::ContainerRuntime* const runtime = node.containers.runtime();
   if (!with_tasks || runtime == nullptr) return readings;
   readings.host_paths = member->node().agent().volumes().paths().found();
+  readings.task_peaks = member->pressure().task_peaks();
+  readings.day_peaks = member->recorder().peaks();
   readings.docker_volumes = docker_volume_names(machine);
   for (const auto& [id, local] : member->node().agent().tasks()) {
     if (!container_runs(local.status) || readings.tasks.size() == wire::kMaxTaskReadings) continue;

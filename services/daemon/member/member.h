@@ -174,10 +174,8 @@ class Member final : private driver::Host {
        },
        ports_.images},
       ports_.post,
-      ports_.runtime.cgroups(),
-      ports_.data_dir,
-      ports_.runtime.resolver(),
-      [this](TaskId task) { return ports_.runtime.bundle_directory(task); }};
+      ports_.runtime,
+      ports_.data_dir};
   loop::Jobs path_scans_{ports_.post, 1};
   MemberStatistics statistics_;
   bool is_shutting_down_ = false;

@@ -217,7 +217,7 @@ void MemberSupervisor::poll_host() {
   const uint64_t packets = node_.containers.runtime()->network().tunnel_packets();
   if (std::exchange(tunnel_packets_, packets) != packets && packets != 0)
     member->driver().handle(node::TunnelUsed{});
-  member->pressure().poll_disks();
+  member->pressure().poll();
   node_.containers.runtime()->volumes().poll_disk();
   member->local_mirrors().poll_disk();
   node_.host.read_board();

@@ -56,6 +56,7 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     keep_between(task.written_bytes, 0);
     task.image_digests.resize(std::min(task.image_digests.size(), wire::kMaxImageDigests));
   }
+  readings.task_peaks.resize(std::min(readings.task_peaks.size(), wire::kMaxTaskPeaks));
   readings.host_paths.resize(std::min(readings.host_paths.size(), kMaxHostPaths));
   readings.card_writes.resize(std::min(readings.card_writes.size(), wire::kMaxCardReadings));
   for (wire::CardWrites& card : readings.card_writes) {

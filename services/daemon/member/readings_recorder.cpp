@@ -33,6 +33,16 @@ wire::ReadingsHistory ReadingsRecorder::history() const {
   return copy;
 }
 
+wire::DayPeaks ReadingsRecorder::peaks() const {
+  const auto highest = [](const std::vector<int32_t>& values) -> std::optional<int64_t> {
+    const auto found = std::ranges::max_element(values);
+    if (found == values.end() || *found == kUnknownValue) return std::nullopt;
+    return *found;
+  };
+  return {highest(history_.cpu_permille), highest(history_.memory_permille),
+          highest(history_.disk_permille), highest(history_.temperature_decicelsius)};
+}
+
 void ReadingsRecorder::sample() {
   const wire::NodeReadings now = read_();
   const int64_t total_ns = now.cpu_total_ns.value_or(0) - cpu_total_ns_;

@@ -15,6 +15,7 @@ class ReadingsRecorder {
   ReadingsRecorder(loop::Loop& loop, std::function<wire::NodeReadings()> read);
 
   wire::ReadingsHistory history() const;
+  wire::DayPeaks peaks() const;
 
  private:
   void sample();

@@ -3,20 +3,32 @@
 namespace es::daemon {
 
 PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
-                                   const cgroup::Tree& cgroups, const std::string& data_dir,
-                                   const dns::Resolver& resolver,
-                                   MountMonitor::BundleDirectory bundle_directory)
-    : work_(ports),
-      memory_(ports.loop, cgroups, work_),
-      wear_(ports.loop, cgroups, work_),
-      mounts_(ports.loop, post, data_dir, std::move(bundle_directory), work_),
-      nfs_(post, resolver, work_),
-      data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
+                                   runtime::ContainerRuntime& runtime, const std::string& data_dir)
+    : cgroups_(runtime.cgroups()),
+      work_(ports),
+      memory_(ports.loop, post, runtime, work_),
+      peaks_(ports.loop, runtime, memory_, work_),
+      wear_(ports.loop, cgroups_, work_),
+      mounts_(
+          ports.loop, post, data_dir,
+          [&runtime](TaskId task) { return runtime.bundle_directory(task); }, work_),
+      nfs_(post, runtime.resolver(), work_),
+      data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups_, work_}},
       volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
-               {ports.loop, data_dir + "/volumes", cgroups, work_}},
+               {ports.loop, data_dir + "/volumes", cgroups_, work_}},
       volumes_dir_(data_dir + "/volumes/"),
       probe_(post),
-      start_timer_(ports.loop, [this] { data_.space.poll(); }) {}
+      start_timer_(ports.loop, [this] { data_.space.poll(); }),
+      weight_timer_(ports.loop, [this] { share_cpu(); }) {
+  weight_timer_.after({});  // for the adopted containers
+}
+
+void PressureMonitors::share_cpu() {
+  std::map<std::string, int64_t> reserved_nano;
+  for (const agent::LocalTask* local : work_.running())
+    reserved_nano[local->task.id.to_string()] = local->task.spec->resources.reservations.cpu_nano;
+  cgroups_.share_cpu(reserved_nano);
+}
 
 void PressureMonitors::Disk::poll() {
   space.poll();
@@ -33,7 +45,9 @@ bool PressureMonitors::has_volumes_disk() const {
   return volumes_.space.device() != data_.space.device();
 }
 
-void PressureMonitors::poll_disks() {
+void PressureMonitors::poll() {
+  memory_.poll();
+  peaks_.poll();
   data_.poll();
   if (has_volumes_disk()) volumes_.poll();
   mounts_.poll();
@@ -61,6 +75,9 @@ bool PressureMonitors::is_volumes_disk_low() const {
 }
 
 void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {
+  cgroups_.forget_cpu_weight(task.to_string());
+  weight_timer_.after({});
+  peaks_.container_changed(task, event);
   memory_.container_changed(task, event);
   mounts_.container_changed(task);
   wear_.container_changed(task);

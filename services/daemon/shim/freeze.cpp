@@ -6,7 +6,15 @@ namespace es::daemon::shim {
 
 namespace {
 
+// The daemon closes the other end of this pipe, or the kernel does when the daemon dies.
 constexpr int kThawPipe = 3;
+
+void write_setting(const char* path, Bytes value) {
+  const int file = open_at(AT_FDCWD, path, O_WRONLY);
+  if (file < 0) return;
+  write(file, value.data, value.size);
+  close(file);
+}
 
 // The file is freezer.state in cgroup v1, and cgroup.freeze in v2. The daemon checks the result.
 void set_frozen(char** files, bool is_frozen) {
@@ -14,10 +22,7 @@ void set_frozen(char** files, bool is_frozen) {
     const Bytes path = bytes_of(*files);
     const bool is_v1 = path.size >= 2 && path.data[path.size - 2] == 't';
     const Bytes value = bytes_of(is_v1 ? (is_frozen ? "FROZEN" : "THAWED") : is_frozen ? "1" : "0");
-    const int file = open_at(AT_FDCWD, *files, O_WRONLY);
-    if (file < 0) continue;
-    write(file, value.data, value.size);
-    close(file);
+    write_setting(*files, value);
   }
 }
 
@@ -32,6 +37,16 @@ int run_freeze(const Options& options) {
   pollfd pipe{kThawPipe, POLLIN, 0};
   poll(&pipe, 1, remaining);
   set_frozen(options.runtime, false);
+  return 0;
+}
+
+int run_guard(const Options& options) {
+  set_signal_mask(~uint64_t{0});
+  set_name("edgeswarm-guard");
+  pollfd pipe{kThawPipe, POLLIN, 0};
+  poll(&pipe, 1);
+  for (char** file = options.runtime; *file != nullptr; ++file)
+    write_setting(*file, bytes_of("max"));
   return 0;
 }
 

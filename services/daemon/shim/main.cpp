@@ -188,6 +188,7 @@ int run(char** argv, char** envp) {
   if (!parse_options(argv, options)) return 2;
   if (options.probe_timeout_ms != 0) return run_probe(options, envp);
   if (options.freeze_timeout_ms != 0) return run_freeze(options);
+  if (options.is_guard) return run_guard(options);
   if (options.is_fence) return run_fence(options);
   if (options.is_exec) return run_exec(options, envp);
   // At a shutdown, init sends SIGTERM and SIGHUP to all processes. Without the shim, the program
@@ -205,8 +206,8 @@ int run(char** argv, char** envp) {
   reserve_exit_record(kTaskDirectory);
 
   Reason reason;
-  int out[2];
-  int err[2];
+  int out[2] = {};
+  int err[2] = {};
   const int child_signals = static_cast<int>(open_child_signals());
   if (child_signals < 0 || become_subreaper() != 0 || make_pipe(out) != 0 || make_pipe(err) != 0 ||
       (options.has_input && !open_input())) {

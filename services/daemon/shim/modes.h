@@ -13,6 +13,9 @@ int run_exec(const Options& options, char** envp);
 // Freezes cgroups, and thaws them again whatever happens to the daemon.
 int run_freeze(const Options& options);
 
+// Lifts limits of a cgroup once the daemon has stopped or died.
+int run_guard(const Options& options);
+
 // Kills the processes of a cgroup whenever the time in its lease file has passed, until that is empty.
 int run_fence(const Options& options);
 

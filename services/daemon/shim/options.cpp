@@ -62,6 +62,10 @@ bool parse_option(Bytes text, Options& out) {
     out.is_fence = true;
     return true;
   }
+  if (after_prefix(text, bytes_of("--guard")).data) {
+    out.is_guard = true;
+    return true;
+  }
   if (after_prefix(text, bytes_of("--stdin")).data) {
     out.has_input = true;
     return true;

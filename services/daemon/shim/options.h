@@ -30,6 +30,7 @@ constexpr size_t kMaxProbeTimeoutMs = 1 << 30;
 
 struct Options {
   bool is_exec = false;   // run a command for a client
+  bool is_guard = false;  // lift the limits in the files of `runtime` when the daemon ends
   bool is_fence = false;  // watch a lease; `runtime` has the directory of a cgroup
   // 1..kMaxProbeTimeoutMs: run a probe with this timeout; 0: monitor a container.
   size_t probe_timeout_ms = 0;

@@ -9,18 +9,24 @@ namespace {
 
 constexpr int kProbeOutput = 4;
 constexpr int kCannotProbe = 125;
-// Additional time after a timeout, for the OCI runtime to write the PID file and for the killed
-// check to exit.
+// As under Docker, the start of a check has a timeout of its own, because it is not the task's fault
+// if the OCI runtime is slow on a busy board.
+constexpr size_t kStartTimeoutMs = 30'000;
+// A killed process has this time to exit.
 constexpr size_t kKillTimeoutMs = 5'000;
 
 // One probe, from the start of the OCI runtime until nothing of it runs any more.
 class ProbeSupervisor {
  public:
   ProbeSupervisor(int child_signals, int pipe, size_t timeout_ms)
-      : child_signals_(child_signals),
-        pipe_(pipe),
-        remaining_{static_cast<long>(timeout_ms / 1'000),
-                   static_cast<long>(timeout_ms % 1'000) * 1'000'000} {}
+      : child_signals_(child_signals), pipe_(pipe) {
+    set_timeout(timeout_ms);
+  }
+
+  void set_timeout(size_t timeout_ms) {
+    remaining_ = {static_cast<long>(timeout_ms / 1'000),
+                  static_cast<long>(timeout_ms % 1'000) * 1'000'000};
+  }
 
   // Reaps only this child. Returns false after the timeout.
   bool await(int child, int& status) {
@@ -49,7 +55,7 @@ class ProbeSupervisor {
 
   const int child_signals_;
   const int pipe_;
-  __kernel_old_timespec remaining_;
+  __kernel_old_timespec remaining_{};
   Text<4096> output_;  // fits into a pipe that nobody reads yet; the rest is dropped
 };
 
@@ -75,12 +81,11 @@ int run_probe(const Options& options, char** envp) {
     become_session_leader();
     exec_runtime(options, envp, ends[1], ends[1]);
   }
-  ProbeSupervisor supervisor(child_signals, ends[0], options.probe_timeout_ms);
+  ProbeSupervisor supervisor(child_signals, ends[0], kStartTimeoutMs);
   int status = 0;
   bool is_in_time = supervisor.await(runtime, status);
-  // A slow OCI runtime must still write the PID of the process to kill.
-  ProbeSupervisor overtime(child_signals, -1, kKillTimeoutMs);
-  if (!is_in_time && !overtime.await(runtime, status)) {
+  supervisor.set_timeout(options.probe_timeout_ms);
+  if (!is_in_time) {
     send_signal(-runtime, SIGKILL);
     reap_killed(child_signals, runtime);
   }

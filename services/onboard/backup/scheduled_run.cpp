@@ -23,9 +23,7 @@ constexpr Duration kDestinationTimeout = minutes(10);
 constexpr size_t kMaxRunTextBytes = 1'000;
 constexpr size_t kMaxRunWarningBytes = 4'000;  // They have a line for each mount that is left out.
 
-// The new file is read in its order, so few requests suffice. Of the base, only some parts are read.
-constexpr size_t kNewFileReadAheadBytes = 4 << 20;
-constexpr size_t kBaseReadAheadBytes = 4 << 10;
+constexpr size_t kMaxReadAheadBytes = 4 << 20;
 
 // Bounds BackupRun::directories, which is in the cluster's row.
 constexpr size_t kMaxListedDirectories = 128;
@@ -88,7 +86,7 @@ class ScheduledRun {
     const auto request = [is_base](uint64_t offset, uint64_t size_bytes) {
       return wire::encode<wire::BackupRequest>(wire::BackupRead{is_base, offset, size_bytes});
     };
-    const ReadAhead file(node_, request, is_base ? kBaseReadAheadBytes : kNewFileReadAheadBytes);
+    const ReadAhead file(node_, request, kMaxReadAheadBytes);
     ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost, key));
     return std::make_shared<BackupReader>(std::move(records));
   }

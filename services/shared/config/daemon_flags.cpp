@@ -66,6 +66,17 @@ Status set_store_alignment(const std::string& text, Settings& to) {
   return {};
 }
 
+Status set_card_queue(const std::string& text, Settings& to) {
+  constexpr std::string_view kDevices = "/dev/";
+  const bool is_device = text.starts_with(kDevices) && text.size() > kDevices.size() &&
+                         text.find('/', kDevices.size()) == text.npos;
+  const Result<bool> is_on = is_device ? true : parse_yes_or_no(text);
+  if (!is_on.ok()) return invalid("must be yes, no, or a whole disk such as /dev/sda");
+  to.shortens_card_queues = *is_on;
+  to.card_device = is_device ? text.substr(kDevices.size()) : "";
+  return {};
+}
+
 Status set_upgrade_trial(const std::string& text, Settings& to) {
   const Duration period = parse_duration(text).value_or({});
   if (period < seconds(1) || period > hours(1)) return invalid("must be a time from 1s to 1h");
@@ -90,6 +101,8 @@ constexpr std::array kDaemonFlags{
     Setting{"store-alignment", set_store_alignment, "SIZE",
             "Atomic write size of the data disk: 4K, 16K, "
             "or 512 if the file system's blocks are that small (default 4K)"},
+    Setting{"card-queue", set_card_queue, "yes|no|DISK",
+            "Keep the queue of SD cards short, and also that of DISK (default yes)"},
     Setting{"gossip-port", set_parsed<&Settings::gossip_port, parse_port_number>, "PORT",
             "Gossip port, the same on every node (default 7946)"},
     Setting{"socket-group",

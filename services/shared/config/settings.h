@@ -100,6 +100,8 @@ struct Settings {
   registry::Settings registries;
   // Upload rate limit for sharing images; 0: none.
   int64_t share_bytes_per_second = 0;
+  bool shortens_card_queues = true;
+  std::string card_device;  // a disk that counts as an SD card, such as "sda"; may be empty
   // A file system block (docs/internals/design/consensus.md#the-store).
   uint32_t store_alignment_bytes = 4096;
 

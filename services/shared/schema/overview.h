@@ -110,6 +110,7 @@ struct NodeOverview {
   bool has_cluster_secrets = false;  // it is a manager, or has not erased what it had as one
   bool is_rebooting = false;         // it has a new system on trial
   bool is_shut_down = false;         // it has announced a shutdown, and has not returned
+  bool is_succeeded = false;         // a spare has taken its name
   bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
   std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
@@ -152,7 +153,8 @@ struct NodeOverview {
       field(35, "WantedName", &NodeOverview::wanted_name),
       field(36, "Encrypts", &NodeOverview::encrypts),
       field(37, "LostWireGuard", &NodeOverview::has_lost_wireguard),
-      field(38, "HasClusterSecrets", &NodeOverview::has_cluster_secrets));
+      field(38, "HasClusterSecrets", &NodeOverview::has_cluster_secrets),
+      field(39, "Succeeded", &NodeOverview::is_succeeded));
 };
 
 // Some slots of a service, each counted by its newest task.
@@ -237,6 +239,8 @@ struct ServiceOverview {
   std::optional<NodeId> lost_node = {};
   int64_t held = 0;        // tasks that run another version than the restored backup has
   std::string stack = {};  // only with those: the stack of the service, if it has one
+  // "PATH on NODE, …": what others write in its mounts, on other nodes than its own.
+  std::optional<std::string> unseen_data = {};
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -259,7 +263,8 @@ struct ServiceOverview {
       field(20, "ReservedMemoryBytes", &ServiceOverview::reserved_memory_bytes),
       field(21, "Suspended", &ServiceOverview::is_suspended),
       field(22, "LostNodeID", &ServiceOverview::lost_node),
-      field(23, "Held", &ServiceOverview::held), field(24, "Stack", &ServiceOverview::stack));
+      field(23, "Held", &ServiceOverview::held), field(24, "Stack", &ServiceOverview::stack),
+      field(25, "UnseenData", &ServiceOverview::unseen_data));
 };
 
 // A stack with its newest release.

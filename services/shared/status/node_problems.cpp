@@ -32,7 +32,10 @@ constexpr std::string_view kDoctor = "on {}: sudo edgeswarm doctor";
 // Returns false if the node is not ready.
 bool check_liveness(const NodeOverview& node, const Findings& found) {
   const std::string detail = with_colon(node.message);
-  if (node.state == NodeCondition::kDown && node.availability == NodeAvailability::kDrain) {
+  if (node.state == NodeCondition::kDown && node.is_succeeded) {
+    found.warn("node-down", "down, and a spare has taken its place as " + node.wanted_name,
+               "once no volume waits for it: edgeswarm node rm {}");
+  } else if (node.state == NodeCondition::kDown && node.availability == NodeAvailability::kDrain) {
     found.warn("node-down",
                (node.is_shut_down ? "drained, and shut down" : "drained, and down") + detail,
                "if it is gone for good: edgeswarm node rm {}");

@@ -71,6 +71,12 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
     found.error("device-missing",
                 "its device " + *service.missing_device + " has gone; the task runs without it",
                 "edgeswarm device ls");
+  if (service.unseen_data)
+    found.error("data-unseen",
+                "it cannot see " + *service.unseen_data +
+                    ", which it mounts; run it on each board with `deploy: {mode: global}` under a "
+                    "new name, or pin it to one board with a constraint",
+                kServiceTasks);
   if (service.held > 0)
     found.warn(
         "task-held",

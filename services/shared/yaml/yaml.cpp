@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <span>
 
@@ -64,6 +65,30 @@ class YamlReader {
     return invalid(*file_ + ":" + std::to_string(mark.line + 1) + ": " + message);
   }
 
+  // A copy from a web page has these in place of spaces, where no editor shows them. A no-break space
+  // is part of a word for YAML, so it may also turn a key into another without a syntax error.
+  Status check_white_space(const yaml_mark_t& first, const yaml_mark_t& last,
+                           bool has_failed) const {
+    constexpr std::string_view kNoBreakSpace = "\u00a0";
+    size_t number = 0;
+    for (const auto part : std::views::split(text_, '\n')) {
+      if (number > last.line) break;
+      if (number++ < first.line) continue;
+      const std::string_view line(part);
+      const size_t at = line.find(kNoBreakSpace);
+      const std::string_view before = line.substr(0, at);
+      const bool is_no_break = at != line.npos && (before.find_first_not_of(" -") == line.npos ||
+                                                   before.ends_with(':') || before.ends_with(": "));
+      const bool is_tab =
+          has_failed && line.substr(0, line.find_first_not_of(" -\t")).contains('\t');
+      if (is_no_break || is_tab)
+        return invalid(*file_ + ":" + std::to_string(number) + ": invalid YAML: the line has a " +
+                       (is_no_break ? "no-break space (U+00A0)" : "tab") +
+                       "; replace it with spaces");
+    }
+    return {};
+  }
+
   Status advance() {
     yaml_event_delete(&event_);
     if (yaml_parser_parse(&parser_, &event_) != 0) return {};
@@ -74,6 +99,9 @@ class YamlReader {
       return make_error(std::string("invalid YAML: ") + parser_.problem +
                         "; save the file as UTF-8, without control characters");
     }
+    ES_CHECK(
+        check_white_space(parser_.context != nullptr ? parser_.context_mark : parser_.problem_mark,
+                          parser_.problem_mark, /*has_failed=*/true));
     return make_error(std::string("invalid YAML: ") +
                       (parser_.problem != nullptr ? parser_.problem : "out of memory"));
   }
@@ -109,6 +137,8 @@ class YamlReader {
     value.file = file_;
     value.line = static_cast<uint32_t>(event_.start_mark.line + 1);
     if (event_.type == YAML_SCALAR_EVENT) read_scalar(value, tag);
+    if (!value.is_quoted && value.text.contains("\u00a0"))
+      ES_CHECK(check_white_space(event_.start_mark, event_.end_mark, /*has_failed=*/false));
     ES_CHECK(charge_size(value, depth));
     if (event_.type != YAML_SCALAR_EVENT) ES_CHECK(read_children(value, depth + 1));
     if (tag == "!reset") {

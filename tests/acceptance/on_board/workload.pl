@@ -90,6 +90,29 @@ sub spin {
   1 while wait > 0;
 }
 
+# Prints the ninth tenth of the seconds that a commit takes beside a writer that never pauses, and that writer's MB a second.
+sub commit_beside_writer {
+  my ($directory, $duration_s) = @_;
+  my ($end_s, @times_s) = (now_s() + $duration_s);
+  my $writer = open(my $result, '-|') // die "fork: $!\n";
+  if (!$writer) {
+    open(my $file, '>', "$directory/bulk") or die "$!\n";
+    my ($block, $count) = ('x' x 1000000, 0);
+    sysseek($file, $count++ % 200 * 1000000, 0) && syswrite($file, $block) or last while now_s() < $end_s;
+    print $count / $duration_s;
+    exit;
+  }
+  sysopen(my $log, "$directory/log", $O_WRONLY | $O_CREAT | $O_DSYNC) or die "$!\n";
+  do {
+    my $began_s = now_s();
+    sysseek($log, 0, 0) && syswrite($log, 'x' x 8192) or die "$!\n";
+    push(@times_s, now_s() - $began_s);
+    select(undef, undef, undef, 0.05);
+  } while (now_s() < $end_s);
+  print((sort { $a <=> $b } @times_s)[@times_s * 0.9], ' ', <$result>, "\n");
+  unlink("$directory/bulk", "$directory/log");
+}
+
 sub save { sysopen(my $file, '/data/note', $O_WRONLY | $O_CREAT | $O_DSYNC) or die "$!\n"; syswrite($file, "$_[0]\n") or die "$!\n" }
 sub show { print text_of($_[0]), "\n" }
 

@@ -11,7 +11,7 @@ from lib.waiting import wait_for
 
 NAMES = ("pi-1", "pi-2", "pi-3")
 # Whether these can be tested depends on the kernel and the sensors of this machine.
-OF_THIS_MACHINE = {"doctor", "memory limit", "temperature", "voltage"}
+OF_THIS_MACHINE = {"doctor", "memory limit", "card's queue", "temperature", "voltage"}
 
 
 @pytest.fixture(scope="module")

@@ -49,6 +49,22 @@ def test_tasks_that_fail(lab):
     follow_advice(lab["m1"], "task-unhealthy", "sick", shows="no database")
 
 
+def test_data_that_a_service_cannot_see(lab):
+    def deploy_apps(backup_node):
+        mounts = {"a": ("m1", "/a:/data"), "b": ("w1", "/b:/data"), "backup": (backup_node, ":/source:ro")}
+        services = {name: {"image": "busybox", "command": "sleep 1d", "init": True, "volumes": [top + mount], "deploy": {
+            "update_config": {"monitor": "100ms"}, "placement": {"constraints": [f"node.hostname=={node}"] if node else []}}}
+            for name, (node, mount) in mounts.items()}
+        lab["m1"].es("stack", "deploy", "-c", lab.write("home/apps.yaml", json.dumps({"services": services})), "apps", timeout=120)
+    top = f"{lab.directory}/apps"
+    for name in "ab":
+        lab.write(f"apps/{name}/db", "rows")
+    deploy_apps("m1")
+    deploy_apps(None)
+    follow_advice(lab["m1"], "data-unseen", "apps_backup", shows="apps_backup.1")
+    lab["m1"].es("stack", "rm", "apps")
+
+
 def test_tasks_that_wait(lab):
     create(lab, "picky", "--constraint", "node.labels.disk==ssd", *SLEEPER)
     create(lab, "nowhere", "--mode", "global", "--constraint", "node.labels.disk==ssd", *SLEEPER)

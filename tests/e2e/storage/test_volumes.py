@@ -116,9 +116,13 @@ def test_options(lab):
     expect_output(board.es, f"src=usb,dst=/d,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={directory}",
                   "touch /d/kept")
     board.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,noexec", "ram")
+    board.es("service", "create", "--name", "holder", "--stop-grace-period", "0s", "--mount", "src=ram,dst=/etc", "busybox", "sleep", "1d")
     expect_output(board.docker, "src=ram,dst=/etc", "echo shared >/etc/x; ls /etc/passwd", "/etc/passwd")
     expect_output(board.docker, "src=ram,dst=/d", "cat /d/x; grep -c '/d tmpfs .*noexec.*size=1024k' /proc/mounts",
                   "shared", "1")
+    board.es("service", "rm", "holder")
+    wait_for("the end of the tmpfs with its last task", lambda: not any("/volumes/ram/" in one for one in board.mounts()))
+    expect_output(board.docker, "src=ram,dst=/d", "ls /d | wc -l", "0")
     for name in ("usb", "ram"):
         wait_for("its removal", lambda: board.docker("volume", "rm", name))
     assert os.listdir(directory) == ["kept"]

@@ -37,17 +37,17 @@ def start(board, name, replicas, *args):
 
 
 def test_shares(lab):
-    """On one CPU, a quarter of the machine weighs half as much as all tasks without a reservation, idle or not."""
+    """On one CPU, a quarter of the machine outweighs a task without a reservation 8 times, and with several processors up to 22 times."""
     board = lab["m1"]
     start(board, "idle", 4, *SLEEPER)
     reserved = start(board, "reserved", 1, "--reserve-cpu", str(len(os.sched_getaffinity(0)) / 4), *SPINNER)
     plain = start(board, "plain", 2, *SPINNER)
 
-    def has_a_third():
+    def has_its_share():
         before = cpu_ticks(reserved), cpu_ticks(plain)
         time.sleep(2)  # the measurement itself, not a wait for something
         own, others = cpu_ticks(reserved) - before[0], cpu_ticks(plain) - before[1]
-        assert 0.25 <= own / max(own + others, 1) <= 0.55, (own, others)  # other labs may reserve CPUs, too
+        assert 0.75 <= own / max(own + others, 1) <= 0.96, (own, others)
         return True
-    wait_for("the shares", has_a_third, 20)
+    wait_for("the shares", has_its_share, 20)
     board.es("service", "rm", "idle", "reserved", "plain")

@@ -45,6 +45,17 @@ def test_status_names_the_task_in_the_way(lab):
     assert "in the way on m1: shop_web.1 (400MiB)" in problem["Cause"] and "abandon" not in str(problem)
 
 
+def test_refusal_for_processor_time_names_its_holders(lab):
+    board = lab["m1"]
+    cpus = board.get("/nodes/m1")["Description"]["Resources"]["NanoCPUs"] // 10**9
+    for name in ("holder", "late"):
+        board.es("service", "create", "-d", "--name", name, "--constraint", "node.hostname==m1", "--reserve-cpu", str(cpus),
+                 "--stop-grace-period", "0s", "busybox", "sleep", "1d")
+    cause = wait_problem(board, "task-pending", "late")["Cause"]
+    assert cause.endswith(f"in the way on m1: holder.1 ({cpus * 100} %)"), cause
+    board.es("service", "rm", "holder", "late")
+
+
 def test_task_moves_when_a_board_has_room_for_it(lab):
     board = lab["m1"]
     board.es("node", "update", "--availability", "active", "w1")

@@ -66,10 +66,10 @@ def test_upgrade(lab):
 def test_reload(lab):
     """The guarantees of the daemon and its task survive a reload of systemd."""
     sh("systemctl daemon-reload")
-    task = f"/sys/fs/cgroup/edgeswarm/unreserved/{lab.task}"
+    task = f"/sys/fs/cgroup/edgeswarm/{lab.task}"
     guarantees = sh(f"cat /sys/fs/cgroup{unit('ControlGroup')}/memory.min {task}/memory.min {task}/../memory.min")
     assert guarantees.split() == [str(16 << 20), str(8 << 20), str(8 << 20)]
-    assert sh(f"cat {task}/cpu.weight {task}/../cpu.weight").split() == ["100", str(50 * int(sh("nproc")))]
+    assert sh(f"cat {task}/cpu.weight {task}/../cpu.weight").split() == ["100", str(100 * int(sh("nproc")))]
 
 
 def test_stop(lab):

@@ -12,9 +12,10 @@ namespace {
 
 constexpr TaskId kChecked{{0, 1}};
 
-// Completes the probes with `results` ('+': success), each after a second. Returns the second of
+// Completes the probes with `results` ('+': success), each after `duration`. Returns the second of
 // each probe, and each change of the state.
-std::string timeline_of(const HealthCheck& check, std::string_view results) {
+std::string timeline_of(const HealthCheck& check, std::string_view results,
+                        Duration duration = seconds(1)) {
   HealthChecks checks;
   checks.watch(kChecked, check);
   std::vector<Effect> effects;
@@ -27,7 +28,7 @@ std::string timeline_of(const HealthCheck& check, std::string_view results) {
     CHECK(checks.tick(now, effects) == kNever);  // one probe at a time
     CHECK(std::exchange(effects, {}).size() == 1);
     timeline += " " + std::to_string(now.ns / seconds(1).ns);
-    now = now + seconds(1);
+    now = now + duration;
     const auto state = checks.record_probe(now, kChecked, {{}, {}, result == '+' ? 0 : 1, {}});
     if (state) timeline += " " + std::string(to_string(*state));
     CHECK(checks.find(kChecked)->log.size() <= 5);
@@ -44,8 +45,16 @@ TEST_CASE("only failures in a row make a container unhealthy, and then the probe
 
 TEST_CASE("probes come often until the first success, and only those at the interval count") {
   const HealthCheck check{.test = {}, .interval = seconds(9), .retries = 2};
-  CHECK(timeline_of(check, "---++") == " 0 1 2 4 healthy 14");
-  CHECK(timeline_of(check, "----------") == " 0 1 2 4 7 9 12 15 18 19 unhealthy");
+  CHECK(timeline_of(check, "---++", {}) == " 0 0 0 1 healthy 10");
+  CHECK(timeline_of(check, "--------------", {}) == " 0 0 0 1 3 5 7 9 11 14 17 18 unhealthy");
+}
+
+TEST_CASE("early probes become rare during a long start, and take at most a tenth of it") {
+  const HealthCheck check{.test = {}, .interval = seconds(30), .retries = 2};
+  const std::string failures(40, '-');
+  CHECK(timeline_of(check, failures, {}) ==
+        " 0 0 0 1 3 5 7 9 12 15 19 23 29 30 37 46 58 60 unhealthy");
+  CHECK(timeline_of(check, failures) == " 0 10 20 30 40 51 61 unhealthy");
 }
 
 TEST_CASE("the start period ends after its time, or with the first success") {
@@ -54,8 +63,8 @@ TEST_CASE("the start period ends after its time, or with the first success") {
                           .start_period = seconds(10),
                           .start_interval = seconds(3),
                           .retries = 1};
-  CHECK(timeline_of(check, "----") == " 0 1 2 3");
-  CHECK(timeline_of(check, "--------") == " 0 1 2 3 6 7 10 unhealthy");
+  CHECK(timeline_of(check, "----", {}) == " 0 0 0 1");
+  CHECK(timeline_of(check, "--------") == " 0 3 7 10 unhealthy");
   CHECK(timeline_of(check, "+-") == " 0 healthy 10 unhealthy");
 }
 

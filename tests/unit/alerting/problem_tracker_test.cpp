@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "core/alerting/save_pace.h"
 #include "core/base/text.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
@@ -104,6 +105,39 @@ TEST_CASE("a node that returns keeps the cause of its outage") {
   }
   REQUIRE(tracker.history().records.size() == 1);
   CHECK(tracker.history().records[0].cause == "down");
+}
+
+TEST_CASE("what outlasts the outage that has caused it is still part of it, and ends on time") {
+  ProblemTracker tracker(1);
+  int64_t now_s = 0;
+  for (const char* cause : {"pi-2", "pi-2", "", ""}) {
+    Observation observation{{seconds(now_s += 5).ns}, kStart, {}, {}, true};
+    observation.problems = {{0, RecordLevel::kWarning, "mirror-stale", "volume", "db", "old", ""}};
+    observation.problems[0].caused_by = cause;
+    tracker.observe(observation, {});
+  }
+  REQUIRE(tracker.history().records.size() == 1);
+  CHECK(tracker.history().records[0].caused_by == "pi-2");
+  CHECK(tracker.is_changing());
+}
+
+TEST_CASE("commands push nothing else out of the history") {
+  ProblemTracker tracker(1);
+  for (int i = 0; i < 300; ++i) {
+    const char* const kind = i % 5 == 0 ? "failover" : wire::kCommandKind;
+    tracker.add_event({0, RecordLevel::kEvent, kind, "volume", "db", "", ""}, {},
+                      kStart + seconds(i));
+  }
+  CHECK(tracker.history().records.size() == wire::kMaxProblemRecords);
+  CHECK(std::ranges::count(tracker.history().records, "failover", &ProblemRecord::kind) == 60);
+}
+
+TEST_CASE("a history that changes all the time is written 50 times a day, and then each hour") {
+  SavePace pace;
+  size_t count = 0;
+  for (Instant now; now < Instant{hours(24).ns}; now = pace.next_at(now), ++count)
+    pace.add_write(now);
+  CHECK(count == 50 + 23);
 }
 
 TEST_CASE("what is posted, and when") {

@@ -19,6 +19,7 @@ namespace es::daemon::api {
 class FakeMonitor : public MonitorBackend {
  public:
   const wire::ProblemHistory& problem_history() const override { return history; }
+  void add_to_history(wire::ProblemRecord entry) override { added.push_back(std::move(entry)); }
   Status check_receiver(const AlertReceiver&) const override { return {}; }
   void test_receiver(const AlertReceiver&, Done<void> done) override { done({}); }
   void read_history(NodeId, Done<wire::ReadingsHistory> done) override {
@@ -26,6 +27,7 @@ class FakeMonitor : public MonitorBackend {
   }
 
   wire::ProblemHistory history;
+  std::vector<wire::ProblemRecord> added;
 };
 
 class FakeCluster : public ClusterBackend {

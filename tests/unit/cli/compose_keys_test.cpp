@@ -102,6 +102,11 @@ TEST_CASE("keys become container labels") {
            Case{"pid: host", "pid", R"("host")"},
            Case{"ipc: host", "ipc", R"("host")"},
            Case{"shm_size: 1gb", "shm-size", R"("1gb")"},
+           Case{"mem_limit: 1g, memswap_limit: 2g", "memswap-limit", R"("2g")"},
+           Case{"deploy: {resources: {limits: {memory: 1g}}}, memswap_limit: -1", "memswap-limit",
+                R"("-1")"},
+           Case{"mem_limit: 1g, memswap_limit: 1024m", "memswap-limit", "null"},
+           Case{"memswap_limit: 2g", "memswap-limit", "null"},
            Case{"security_opt: ['seccomp:unconfined']", "security-opt", R"("seccomp:unconfined")"},
        }) {
     CHECK(translated("image: a, " + std::string(one.keys),

@@ -138,7 +138,7 @@ TEST_CASE("the daemon's help fits 80 columns and shows no flags of clients") {
   const std::string help = run({"help", "daemon"}).out;
   CHECK(run({"daemon", "-h"}).out == help);
   CHECK(help.starts_with(
-      "Usage:  edgeswarm daemon [OPTIONS]\n\nRun the daemon\n\nOptions:\n      --certs-dir DIR"));
+      "Usage:  edgeswarm daemon [OPTIONS]\n\nRun the daemon\n\nOptions:\n      --card-queue "));
   CHECK(help.find("unix://PATH") == std::string::npos);
   CHECK(help.find("\nExamples:\n  edgeswarm daemon\n") != std::string::npos);
   std::istringstream lines(help);

@@ -275,6 +275,7 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Services/0/Job": {"HasClock": true, "OverdueSeconds": 11}})", "!job-overdue"},
       {R"({"/Services/0/Job": {"HasClock": true, "OverdueSeconds": 11, "Running": true}})",
        "!job-overrun"},
+      {R"({"/Services/0/UnseenData": "/srv/apps/photos on pi-2"})", "!data-unseen"},
       {R"({"/Services/0/MissingDevice": "/dev/ttyUSB0"})", "!device-missing"},
       {R"({"/Services/0/DuplicateDevice": "is on pi-1 and pi-2"})", "device-duplicate"},
       {R"({"/Volumes/0": {"Name": "db", "Absent": true}})", "!volume-missing",

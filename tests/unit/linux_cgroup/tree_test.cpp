@@ -22,21 +22,6 @@ namespace {
 constexpr int64_t kHuge = INT64_MAX;
 
 TEST_CASE("reservations and limits in the kernel's units") {
-  struct Case {
-    int64_t nano, shares, weight;
-  };
-  const Case cases[] = {{0, 2, 1},
-                        {1, 2, 1},
-                        {10'000'000, 10, 1},
-                        {250'000'000, 256, 25},
-                        {kNanoPerCpu, 1024, 100},
-                        {4 * kNanoPerCpu, 4096, 400},
-                        {kHuge, 262'144, 10'000}};
-  for (const Case& one : cases) {
-    CAPTURE(one.nano);
-    CHECK(cpu_shares(one.nano) == one.shares);
-    CHECK(cpu_weight(one.nano) == one.weight);
-  }
   CHECK(cpu_quota_us(1) == 1000);  // the kernel's minimum
   CHECK(cpu_quota_us(500'000'000) == 50'000);
   CHECK(cpu_quota_us(2 * kNanoPerCpu) == 200'000);
@@ -54,52 +39,55 @@ Host unified(const Directory& root) {
   return host;
 }
 
-TEST_CASE(
-    "v2: controllers are enabled at every level, and the parent weighs as much as the machine") {
+TEST_CASE("v2: controllers are enabled at every level") {
   const Directory root;
-  for (const char* directory : {"", "a/", "a/b/", "a/b/unreserved/"})
+  for (const char* directory : {"", "a/", "a/b/"})
     root.write(std::string(directory) + "cgroup.subtree_control", "");
-  root.write("a/b/cpu.weight", "");
   Tree tree(unified(root), "/a/b");
   REQUIRE(tree.prepare(4).ok());
-  for (const char* directory : {"", "a/", "a/b/", "a/b/unreserved/"}) {
+  for (const char* directory : {"", "a/", "a/b/"}) {
     CHECK(root.read(std::string(directory) + "cgroup.subtree_control").find("+pids") !=
           std::string::npos);
   }
-  CHECK(root.read("a/b/cpu.weight") == "400");
   CHECK_FALSE(tree.swap_accounting());
   root.write("a/b/memory.swap.max", "max\n");
   CHECK(tree.swap_accounting());
   CHECK(tree.task_path("t") == "/a/b/t");
   CHECK(tree.oom_events_file("t") == root.path + "/a/b/t/memory.events");
-  CHECK(Tree::name_for("t", 1) == "t");
   const std::string unreserved = root.path + "/a/b/unreserved/t/memory.events";
-  CHECK(tree.oom_events_file(Tree::name_for("t", 0)) == unreserved);
   root.write("a/b/unreserved/t/memory.events", "");
   CHECK(tree.oom_events_file("t") == unreserved);
 }
 
-TEST_CASE("tasks without a reservation together weigh what nobody has reserved, at most half") {
-  struct Case {
-    const char* reserved;  // the weight of each of two tasks
-    int weight;
+TEST_CASE("tasks are weighed where they are, and the tree yields during a freeze") {
+  const Directory root;
+  root.write("cgroup.subtree_control", "");
+  root.write("edgeswarm/cgroup.subtree_control", "");
+  for (const std::string name :
+       {"", "db/", "web/", "unreserved/", "unreserved/a/", "unreserved/b/"})
+    root.write("edgeswarm/" + name + "cpu.weight", "");
+  const auto take_weight = [&](const std::string& name) {
+    const std::string file = "edgeswarm/" + name + "cpu.weight";
+    std::string weight = root.read(file);
+    root.write(file, "");
+    return weight;
   };
-  for (const Case& one : {Case{"25", 200}, {"100", 200}, {"150", 100}, {"200", 1}, {"900", 1}}) {
-    CAPTURE(one.reserved);
-    const Directory root;
-    for (const std::string directory : {"", "edgeswarm/", "edgeswarm/unreserved/"}) {
-      root.write(directory + "cgroup.subtree_control", "");
-      root.write(directory + "cpu.weight", "");
-    }
-    for (const std::string task : {"edgeswarm/one/", "edgeswarm/two/", "edgeswarm/ended/"}) {
-      root.write(task + "cpu.weight", one.reserved);
-      root.write(task + "cgroup.procs", task == "edgeswarm/ended/" ? "" : "42\n");
-    }
-    Tree tree(unified(root));
-    REQUIRE(tree.prepare(4).ok());
-    tree.update_parents();
-    CHECK(std::stoi(root.read("edgeswarm/unreserved/cpu.weight")) == one.weight);
-  }
+  Tree tree(unified(root));
+  REQUIRE(tree.prepare(1).ok());
+  const std::map<std::string, int64_t> tasks{{"db", 700'000'000}, {"web", 0}, {"a", 0}, {"b", 0}};
+  tree.share_cpu(tasks);
+  CHECK(take_weight("db/") == "2900");
+  CHECK(take_weight("web/") == "100");
+  CHECK(take_weight("unreserved/") == "200");
+  CHECK(take_weight("") == "800");
+  tree.forget_cpu_weight("db");
+  tree.share_cpu(tasks);
+  CHECK(take_weight("db/") == "2900");
+  CHECK(take_weight("web/").empty());
+  tree.yield_cpu(true);
+  CHECK(take_weight("") == "100");
+  tree.yield_cpu(false);
+  CHECK(take_weight("") == "800");
 }
 
 TEST_CASE("v2: controllers that cannot be enabled are named") {

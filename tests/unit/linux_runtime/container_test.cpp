@@ -335,7 +335,7 @@ ES_CONTAINER_TEST("twenty containers start at once, run, and leave nothing behin
   for (const std::string& tree : cgroup::detect().hierarchies) {
     for (const auto& config : configs) {
       const std::string left =
-          tree + sandbox.options().cgroup_parent + "/unreserved/" + config.task.to_string();
+          tree + sandbox.options().cgroup_parent + "/" + config.task.to_string();
       CAPTURE(left);
       CHECK(sandbox.wait_until([&] { return !os::exists(left); }));
     }
@@ -354,8 +354,7 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
   CHECK(kept == std::set<std::string>{"exit", "started"});
   CHECK_FALSE(os::exists(sandbox.options().run_directory + "/engine/" + config.task.to_string()));
   for (const std::string& tree : cgroup::detect().hierarchies) {
-    const std::string left =
-        tree + sandbox.options().cgroup_parent + "/unreserved/" + config.task.to_string();
+    const std::string left = tree + sandbox.options().cgroup_parent + "/" + config.task.to_string();
     CHECK(sandbox.wait_until([&] { return !os::exists(left); }));
   }
   const auto adopted = sandbox.restart();

@@ -149,7 +149,7 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
   };
   const std::string v1 = write_oci_config(config, sample_info()).value().json;
   CHECK(has(v1, "\"memory\":{\"limit\":67108864,\"swap\":67108864,\"reservation\":33554432}"));
-  CHECK(has(v1, "\"cpu\":{\"shares\":256,\"period\":100000,\"quota\":150000}"));
+  CHECK(has(v1, "\"cpu\":{\"period\":100000,\"quota\":150000}"));
   CHECK(has(v1, "\"pids\":{\"limit\":4096}"));
   CHECK_FALSE(has(v1, "unified"));
   CHECK(has(v1, "SCMP_ARCH_AARCH64"));
@@ -160,9 +160,16 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
   CHECK(has(v2, "\"memory\":{\"limit\":67108864,\"swap\":67108864}"));
   CHECK(has(v2, "\"cpu\":{\"period\":100000,\"quota\":150000}"));
   CHECK(has(v2,
-            "\"unified\":{\"cpu.weight\":\"25\",\"memory.low\":\"33554432\",\"memory.min\":"
+            "\"unified\":{\"memory.low\":\"33554432\",\"memory.min\":"
             "\"33554432\"}"));
   CHECK(has(v2, "{\"type\":\"cgroup\"}"));
+
+  config.settings.memory_and_swap_bytes = 100 << 20;
+  CHECK(write_oci_config(config, v2_info).value().json == v2);  // the swap is on a card
+  v2_info.may_swap = true;
+  CHECK(has(write_oci_config(config, v2_info).value().json, "\"swap\":104857600}"));
+  config.settings.memory_and_swap_bytes = -1;
+  CHECK(has(write_oci_config(config, v2_info).value().json, "\"swap\":-1}"));
 
   BundleInfo bare = sample_info();  // as on a Raspberry Pi with its default boot options
   bare.memory_controller = bare.cpu_controller = bare.pids_controller = false;

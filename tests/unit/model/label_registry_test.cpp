@@ -72,6 +72,7 @@ TEST_CASE("docs/guide/reference/labels.md lists each label") {
       {"pid", "as `--pid`"},
       {"ipc", "as `--ipc`"},
       {"shm-size", "as `--shm-size`"},
+      {"memswap-limit", "as `memswap_limit` of Compose"},
       {"security-opt", "as `--security-opt`"},
       {"managers", "as `--managers`"},
       {"floating-addr", "as `--floating-addr`"},

@@ -52,6 +52,14 @@ void SmallCluster::set_availability(const std::string& name, NodeAvailability av
   change_node(name, [&](Node& node) { node.spec.availability = availability; });
 }
 
+void SmallCluster::change_cluster(const std::function<void(Cluster&)>& edit) {
+  Cluster changed = *tables_.cluster();
+  edit(changed);
+  state::Draft draft(tables_);
+  draft.put(changed);
+  propose(draft);
+}
+
 void SmallCluster::change_node(const std::string& name, const std::function<void(Node&)>& edit) {
   Node changed = *find_node(name);
   edit(changed);

@@ -29,6 +29,7 @@ class SmallCluster {
   void set_state(const std::string& name, NodeState state);
   void set_availability(const std::string& name, NodeAvailability availability);
   void change_node(const std::string& name, const std::function<void(Node&)>& edit);
+  void change_cluster(const std::function<void(Cluster&)>& edit);
 
   Result<CommandResult> execute(const Command& command);
   size_t state_bytes = 0;  // the size of the tables that the next command sees

@@ -98,6 +98,9 @@ Result<int> stack_config(Call& call);
 Result<int> stack_history(Call& call);
 Result<int> stack_rollback(Call& call);
 Result<int> stack_run(Call& call);
+// If only the project in the working directory has this service, deploys it as stack/run_scope.h
+// says, and returns its full name. Otherwise, returns an empty text.
+Result<std::string> deploy_for_run(const Call& call, const std::string& service);
 Result<int> stack_stop(Call& call);
 Result<int> stack_start(Call& call);
 Result<int> stack_ls(Call& call);

@@ -96,24 +96,24 @@ bool is_on_backup_disk(const std::string& path) {
   return backup::is_scheduled_name(path) && !os::exists(path);
 }
 
-// `is_read_once`: a pipe then needs no copy.
-Result<std::shared_ptr<backup::BackupReader>> open_verified(Call& call, const std::string& path,
-                                                            const std::string& key_file,
-                                                            bool is_read_once = false) {
+// With Reading::kAll, no part can be read afterwards, so that a pipe needs no copy.
+Result<std::shared_ptr<backup::BackupReader>> open_named(Call& call, const std::string& path,
+                                                         const std::string& key_file,
+                                                         backup::Reading reading) {
   ES_TRY(os::FileHandle file,
          is_on_backup_disk(path) ? os::FileHandle() : open_backup(path, key_file));
   // A local file must open while no board answers.
   if (!file) ES_CHECK(select_manager(call));
   ES_TRY(const auto passphrases, read_passphrases(call.console, key_file));
   const bool is_scheduled = !file;
-  if (!is_scheduled && is_read_once && passphrases.size() == 1)
-    return backup::verify_with_base(std::move(file), path, passphrases[0].view());
+  if (!is_scheduled && reading == backup::Reading::kAll && passphrases.size() == 1)
+    return backup::open_with_base(std::move(file), path, passphrases[0].view(), reading);
   if (!is_scheduled) {
     ES_TRY(file, make_seekable(std::move(file)));
   }
   return open_with_any(passphrases, [&](std::string_view passphrase) {
-    return is_scheduled ? backup::verify_scheduled(call.endpoint, path, passphrase)
-                        : backup::verify_with_base(from_start(file), path, passphrase);
+    return is_scheduled ? backup::open_scheduled(call.endpoint, path, passphrase, reading)
+                        : backup::open_with_base(from_start(file), path, passphrase, reading);
   });
 }
 
@@ -143,10 +143,16 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
   warn_of_incomplete_parts(console, {listed});
   const auto volume = std::ranges::find(listed.part.volumes, name, &backup::SavedVolume::name);
   ES_TRY(const state::Tables tables, backup::tables_of(file));
+  // This authenticates the part, so a damaged one is refused before any volume is changed.
+  const auto archive = std::make_shared<std::unique_ptr<layers::ByteSource>>();
+  ES_TRY(*archive, backup::open_volume(file, listed, *volume));
   return backup::RestoreSource{
       name,
       volume->labels,
-      [&file, &listed, volume] { return backup::open_volume(file, listed, *volume); },
+      [&file, &listed, volume, archive] {
+        return *archive ? Result<std::unique_ptr<layers::ByteSource>>(std::move(*archive))
+                        : backup::open_volume(file, listed, *volume);
+      },
       volume->record,
       backup::place_of(tables, listed.part, *volume),
       backup::is_global_directory(tables, listed.part, *volume) ? listed.part.hostname : ""};
@@ -156,7 +162,7 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
 Status restore_from_backup(Call& call, const std::vector<std::string>& words,
                            const std::string& key_file, const std::string& node,
                            const std::string& new_name) {
-  ES_TRY(const auto file, open_verified(call, words[0], key_file));
+  ES_TRY(const auto file, open_named(call, words[0], key_file, backup::Reading::kAsNeeded));
   std::vector<backup::RestoreSource> sources;
   for (size_t i = 1; i < words.size(); ++i) {
     ES_TRY(sources.emplace_back(), find_saved_volume(call.console, *file, words[i], node));
@@ -271,7 +277,7 @@ Result<int> backup_inspect(Call& call) {
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const auto verified, open_verified(call, paths[0], key_file, true));
+  ES_TRY(const auto verified, open_named(call, paths[0], key_file, backup::Reading::kAll));
   ES_TRY(const state::Tables tables, backup::tables_of(*verified));
   call.console.out(backup::summary_text(call.console, *verified, tables));
   if (warn_of_incomplete_parts(call.console, verified->parts()) == 0) return kExitSuccess;
@@ -312,7 +318,7 @@ Result<int> backup_extract(Call& call) {
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
-  ES_TRY(const auto file, open_verified(call, words[0], key_file));
+  ES_TRY(const auto file, open_named(call, words[0], key_file, backup::Reading::kAsNeeded));
   ES_TRY(const auto volume, find_saved_volume(call.console, *file, words[1], node));
   ES_TRY(const auto archive, volume.open_archive());
   const auto write = [&](int output) -> Status {
@@ -381,7 +387,7 @@ Result<int> backup_restore(Call& call) {
   ES_TRY(const auto passphrases, read_passphrases(call.console, key_file));
   ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
   const auto verify = [&](std::string_view passphrase) {
-    return backup::verify_with_base(from_start(file), paths[0], passphrase);
+    return backup::open_with_base(from_start(file), paths[0], passphrase, backup::Reading::kAll);
   };
   ES_TRY(const auto verified, open_with_any(passphrases, verify));
   ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, *verified));

@@ -70,6 +70,7 @@ Status add_systems(const std::vector<std::string>& paths, std::vector<bundles::C
 // What a bundle has because it is for one site.
 struct SiteFlags {
   bundle::Recipient recipient;
+  std::string own_key_file;  // where `site create` has put the key that this site trusts
   std::optional<std::vector<schema::AlertRequest>> alerts;
   std::optional<schema::BundledSchedule> backup;
 
@@ -79,10 +80,18 @@ struct SiteFlags {
                  [this, &stacks](const std::string& text) -> Status {
                    ES_TRY(recipient, bundles::read_recipient(text));
                    stacks.is_sealed = !recipient.public_key.empty();
+                   if (text.ends_with(".pub"))
+                     own_key_file = text.substr(0, text.rfind('.')) + ".key";
                    return {};
                  });
     declare_alerts_file(syntax, alerts);
     declare_bundled_schedule(syntax, backup);
+  }
+
+  // Returns nothing if there is no key. A list of keys replaces the one that the cards trust.
+  std::string key_file_for(const std::string& key_list_file) const {
+    if (key_list_file.empty() && os::exists(own_key_file)) return own_key_file;
+    return os::exists(default_key_file()) ? default_key_file() : "";
   }
 
   void add_parts(std::vector<bundles::Content>& contents) const {
@@ -274,7 +283,7 @@ Result<int> bundle_create(Call& call) {
   Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
                        "bundle create -p build/aarch64/edgeswarm b.bundle"});
   syntax.text(key_file, "k,key", "FILE",
-              "Sign with this key (default ~/.config/edgeswarm/bundle.key)");
+              "Sign with this key (default: SITE.key, or ~/.config/edgeswarm/bundle.key)");
   syntax.text(key_list_file, "key-list", "FILE", "Add this list of keys, from `bundle key-list`");
   syntax.texts(archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
@@ -295,7 +304,8 @@ Result<int> bundle_create(Call& call) {
   declare_series(syntax, manifest);
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (key_file.empty() && !os::exists(key_file = default_key_file()))
+  if (key_file.empty()) key_file = site.key_file_for(key_list_file);
+  if (key_file.empty())
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
   if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty() &&
       !site.alerts && !site.backup && !manifest.has_settings())

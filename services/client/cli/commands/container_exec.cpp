@@ -244,8 +244,13 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
                                     {"Detach", detach}})
     body[name] = is_on;
   OneOffTask one_off(call.endpoint);
-  ES_TRY(const std::string name, is_one_off ? one_off.start(words[0], command) : words[0]);
-  ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
+  ES_TRY(const std::string model, is_one_off ? deploy_for_run(call, words[0]) : std::string());
+  const Result<std::string> name =
+      is_one_off ? one_off.start(model.empty() ? words[0] : model, command) : words[0];
+  if (!model.empty())
+    ES_CHECK(EngineClient(call.endpoint).remove("/services/" + path_escape(model)));
+  ES_CHECK(name);
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, *name));
   const TaskTarget& task = tasks.front();
   ES_TRY(const Json created, task.client("exec").post(task.path() + "/exec", body));
   EngineClient engine = task.client("inspect");

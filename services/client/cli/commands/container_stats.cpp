@@ -1,4 +1,6 @@
+#include <chrono>
 #include <map>
+#include <thread>
 
 #include "core/base/printable.h"
 #include "services/client/cli/args/common_flags.h"
@@ -12,14 +14,17 @@
 #include "services/client/console/listing.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/task_target.h"
-#include "services/client/progress/wait.h"
 #include "services/shared/json/json.h"
+#include "services/shared/schema/usage.h"
 
 namespace es::client::cli {
 
 namespace {
 
 constexpr const char* kSampleRequest = "/stats?stream=0&one-shot=1";
+constexpr ptrdiff_t kPeakColumn = 3;
+// A narrower terminal has no room for the traffic and the processes.
+constexpr int kWideColumns = 110;
 
 // The samples of a node are an object, by the IDs of the tasks. A task that has just ended is left
 // out.
@@ -100,11 +105,53 @@ std::vector<std::string> stats_row(const std::string& name, const Json& before, 
           std::to_string(number_at(now, "/pids_stats/current"))};
 }
 
-Listing stats_listing(const NodeAnswers& before, const NodeAnswers& now, bool is_brief) {
+std::string memory_cell(int64_t bytes) {
+  return bytes > 0 ? human_memory(static_cast<uint64_t>(bytes)) : "--";
+}
+
+// Takes a second. A worker knows no peaks, and shows the rest.
+schema::SiteUsage await_usage(const Call& call) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  auto usage = read_as<schema::SiteUsage>(EngineClient(call.endpoint).get("/edgeswarm/v1/usage"));
+  std::this_thread::sleep_until(end);
+  return std::move(usage).value_or({});
+}
+
+void add_peak_cells(const schema::SiteUsage& usage, const std::string& task,
+                    std::vector<std::string>& row) {
+  const auto service = std::ranges::find_if(usage.services, [&](const schema::ServiceUsage& one) {
+    return one.task_peak_bytes.contains(task);
+  });
+  const bool is_known = service != usage.services.end();
+  row.insert(row.begin() + kPeakColumn,
+             {memory_cell(is_known ? service->task_peak_bytes.at(task) : 0),
+              memory_cell(is_known ? service->reserved_memory_bytes : 0)});
+}
+
+// A node that has restarted has forgotten the last run, and the cluster has the peak of several.
+void add_job_rows(const schema::SiteUsage& usage, Listing& listing) {
+  for (const schema::ServiceUsage& job : usage.services) {
+    if (!job.is_job || !job.task_peak_bytes.empty() || job.peak_memory_bytes == 0) continue;
+    std::vector<std::string> row(listing.columns.size(), "--");
+    row[0] = one_line(job.name) + " (ended)";
+    row[kPeakColumn] =
+        memory_cell(job.last_run_bytes > 0 ? job.last_run_bytes : job.peak_memory_bytes);
+    row[kPeakColumn + 1] = memory_cell(job.reserved_memory_bytes);
+    listing.rows.push_back(std::move(row));
+  }
+}
+
+Listing stats_listing(const NodeAnswers& before, const NodeAnswers& now,
+                      const schema::SiteUsage& usage, bool is_brief) {
   Listing listing;
-  listing.columns = {{"Name", "NAME", true, 16},        {"CPUPerc", "CPU %"},
-                     {"MemUsage", "MEM USAGE / LIMIT"}, {"NetIO", "NET I/O"},
-                     {"BlockIO", "BLOCK I/O"},          {"PIDs", "PIDS"}};
+  listing.columns = {{"Name", "NAME", true, 16},
+                     {"CPUPerc", "CPU %"},
+                     {"MemUsage", is_brief ? "MEM / LIMIT" : "MEM USAGE / LIMIT"},
+                     {"MemPeak", "PEAK"},
+                     {"MemReserved", is_brief ? "RESV" : "RESERVED"},
+                     {"NetIO", "NET I/O"},
+                     {"BlockIO", "BLOCK I/O"},
+                     {"PIDs", "PIDS"}};
   std::map<std::string, Json> earlier_samples;  // by node
   for (const auto& [node, samples] : before.documents) earlier_samples[node] = samples;
   for (const auto& [node, samples] : now.documents) {
@@ -112,11 +159,13 @@ Listing stats_listing(const NodeAnswers& before, const NodeAnswers& now, bool is
       const std::string name = one_line(text_at(sample, "/name")).erase(0, 1);
       listing.rows.push_back(stats_row(is_brief ? brief_container_name(name, id) : name,
                                        earlier_samples[node][id], sample));
+      add_peak_cells(usage, id, listing.rows.back());
       listing.rows.back().push_back(node);
     }
   }
   if (!now.documents.empty() && !now.documents.front().first.empty())
     listing.columns.push_back({"Node", "NODE", true, 12});
+  add_job_rows(usage, listing);
   listing.sort_by("Name");
   return listing;
 }
@@ -136,7 +185,11 @@ Result<int> container_stats(Call& call) {
   ES_TRY(SampledTasks sampled, find_sampled_tasks(call, names));
   for (NodeAnswers before = sampled.sample();;) {
     if (once || names.empty()) ES_CHECK(before.check());
-    sleep_for(seconds(1));
+    schema::SiteUsage usage = await_usage(call);
+    // Scripts, and those who name tasks, get only tasks that run.
+    if (!names.empty() || !format.empty()) {
+      for (schema::ServiceUsage& service : usage.services) service.is_job = false;
+    }
     if (once) {  // does not wait for a silent node twice
       std::erase_if(sampled.nodes, [&](const QueriedNode& node) {
         return std::ranges::none_of(before.documents,
@@ -150,7 +203,12 @@ Result<int> container_stats(Call& call) {
     NodeAnswers now = sampled.sample();
     if (!once && call.console.is_terminal) call.console.out("\033[H\033[J");
     const bool is_brief = call.console.is_terminal && format.empty();
-    ES_CHECK(stats_listing(before, now, is_brief).print(call.console, format));
+    Listing listing = stats_listing(before, now, usage, is_brief);
+    if (is_brief && call.console.columns < kWideColumns) {
+      for (ListingColumn& column : listing.columns)
+        column.in_table = column.field != "NetIO" && column.field != "PIDs";
+    }
+    ES_CHECK(listing.print(call.console, format));
     const int code = now.report(call.console);
     if (once) return std::max(code, before.report(call.console));
     before = std::move(now);

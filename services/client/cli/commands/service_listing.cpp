@@ -109,6 +109,7 @@ std::string task_setting_lines(const Json& labels) {
       {kPidLabel, "PID Mode"},
       {kIpcLabel, "IPC Mode"},
       {kShmSizeLabel, "Shm Size"},
+      {kMemorySwapLabel, "Memory and Swap"},
       {kSecurityOptLabel, "Security Options"},
       {kNetworkModeLabel, "Network Mode"}};
   std::string lines;

@@ -25,6 +25,7 @@
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
 #include "services/client/stack/project_check.h"
+#include "services/client/stack/run_scope.h"
 #include "services/client/stack/stack_objects.h"
 #include "services/client/stack/stack_volumes.h"
 #include "services/shared/images/reference.h"
@@ -66,6 +67,7 @@ struct DeployOptions {
   bool with_registry_auth = false;
   bool is_in_place = false;
   bool adopts = false;
+  std::string run_service;  // See narrow_for_run(); empty: the whole project is deployed.
 
   void declare(Syntax& syntax) {
     syntax.flag(
@@ -110,11 +112,13 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
 
   schema::ReleaseRequest request = options.request;
   ES_TRY(ProjectStack planned, plan_with_warnings(call.console, project, options.binds));
-  Stack& stack = request.stacks[project.name] = std::move(planned.stack);
   if (!known.ok()) return known.error();  // after the faults of the files
+  if (!options.binds.is_forced)
+    ES_CHECK(check_same_project(early, project, planned.stack.services));
+  if (!options.run_service.empty()) narrow_for_run(planned, options.run_service);
+  Stack& stack = request.stacks[project.name] = std::move(planned.stack);
   request.spared = project.inactive_services;
   if (!request.prunes) request.spared.clear();
-  if (!options.binds.is_forced) ES_CHECK(check_same_project(early, project, stack.services));
   for (StackService& one : stack.services) {
     if (!deployed.contains(one.name())) continue;
     for (const Mount& mount : deployed.at(one.name()).spec.task->container.mounts) {
@@ -255,6 +259,39 @@ Result<int> stack_deploy(Call& call) {
       return prefixed("the stack runs, but ", merged.error());
   }
   return kExitSuccess;
+}
+
+Result<std::string> deploy_for_run(const Call& call, const std::string& service) {
+  Result<compose::Project> project = ProjectOptions().load("");
+  if (!project.ok() || project->name.empty()) return std::string();
+  const std::string prefix = project->name + "_";
+  const compose::Value* defined = project->document["services"].find(service);
+  if (defined == nullptr && service.starts_with(prefix))
+    defined = project->document["services"].find(service.substr(prefix.size()));
+  if (defined == nullptr) return std::string();
+  DeployOptions options;
+  options.run_service = prefix + defined->key;
+  EngineClient engine(call.endpoint);
+  ES_TRY(const DeployedServices deployed, deployed_services(engine, project->name));
+  if (deployed.contains(options.run_service) ||
+      engine.get("/services/" + path_escape(service)).ok())
+    return std::string();
+  for (const compose::Value& profile : (*defined)["profiles"].children)
+    project->variables[compose::kProfilesVariable] += "," + profile.text;
+  options.request.resolve = ResolveImage::kChanged;
+
+  Console console = call.console;
+  console.out = console.err;  // Standard output belongs to the command.
+  const Call aside{call.command, {}, console, call.endpoint, call.daemon,
+                   nullptr,      {}, {},      call.onboard};
+  StackObjects adopted;
+  ES_TRY(const Submission submitted, submit_project(aside, engine, *project, options, adopted));
+  ReleaseWatch wait;
+  wait.stack = project->name;
+  wait.request_id = submitted.request_id;
+  wait.quiet = true;
+  ES_CHECK(watch_release(aside.console, engine, wait));
+  return options.run_service;
 }
 
 Result<int> stack_config(Call& call) {

@@ -22,27 +22,27 @@ std::string offered_memory_text(const Node& node) {
   return human_memory(static_cast<uint64_t>(node.description.resources.memory_bytes));
 }
 
-// Returns "db.1 (2GiB), web.2 (256MiB), …": the largest tasks of other slots on the node.
+// Returns "db.1 (2GiB), web.2 (256MiB), …": the tasks of other slots on the node, by their reservations of
+// this resource.
 std::string neighbours_text(const Draft& draft, const Task& task, NodeId node,
-                            bool only_reserving) {
+                            const placement::Resource& resource, bool only_reserving) {
+  const auto amount_of = [&](const Ref<Task>& one) {
+    return resource.amount_in(one->spec->resources.reservations);
+  };
   std::vector<Ref<Task>> others = draft.tasks_of_node(node);
   std::erase_if(others, [&](const Ref<Task>& one) {
     return !state::holds_reservation(*one) ||
            (one->service_id == task.service_id && one->slot == task.slot) ||
-           (only_reserving && !state::reserves_resources(*one->spec));
+           (only_reserving && amount_of(one) == 0);
   });
-  std::ranges::stable_sort(others, std::greater(), [](const Ref<Task>& one) {
-    const Resources& reserved = one->spec->resources.reservations;
-    return std::pair(reserved.memory_bytes, reserved.cpu_nano);
-  });
+  std::ranges::stable_sort(others, std::greater(), amount_of);
   std::vector<std::string> names;
   for (const Ref<Task>& one : others) {
-    const auto bytes = static_cast<uint64_t>(one->spec->resources.reservations.memory_bytes);
-    names.push_back(names.size() == kMaxNamedNeighbours
-                        ? "…"
-                        : one->service_name +
-                              (one->slot == 0 ? "" : "." + std::to_string(one->slot)) +
-                              (bytes == 0 ? "" : " (" + human_memory(bytes) + ")"));
+    names.push_back(
+        names.size() == kMaxNamedNeighbours
+            ? "…"
+            : one->service_name + (one->slot == 0 ? "" : "." + std::to_string(one->slot)) +
+                  (amount_of(one) == 0 ? "" : " (" + resource.text(amount_of(one)) + ")"));
     if (names.size() > kMaxNamedNeighbours) break;
   }
   return joined_with(names, ", ");
@@ -97,7 +97,10 @@ RoomAdvice advice_for_pending(const ClusterBackend& cluster, const Task& task) {
   if (best == nullptr) {
     advice.text += "; no node that it may run on is large enough for its reservations";
     advice.command = "edgeswarm node stats";
-  } else if (const std::string names = neighbours_text(draft, task, best->node->id, true);
+  } else if (const std::string names = neighbours_text(
+                 draft, task, best->node->id,
+                 placement::short_resource(task.spec->resources.reservations, best->room_for(task)),
+                 true);
              !names.empty()) {
     advice.text += "; in the way on " + best->node->description.hostname + ": " + names;
     advice.command = "edgeswarm node ps " + best->node->description.hostname;
@@ -113,7 +116,7 @@ RoomAdvice advice_for_killed(const ClusterBackend& cluster, const Task& task) {
   const Ref<Node> node = draft.node(task.node_id);
   if (!node) return {};
   const std::string& name = node->description.hostname;
-  const std::string names = neighbours_text(draft, task, node->id, false);
+  const std::string names = neighbours_text(draft, task, node->id, {}, false);
   RoomAdvice advice{"; " + name + " (" + offered_memory_text(*node) + ") is too small for it" +
                         (names.empty() ? "" : " beside " + names),
                     "edgeswarm node stats " + name};

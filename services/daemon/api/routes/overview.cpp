@@ -11,10 +11,12 @@
 #include "core/model/dependency.h"
 #include "core/model/manager_policy.h"
 #include "core/orchestrator/board_loss.h"
+#include "core/placement/shared_data.h"
 #include "core/state/reservations.h"
 #include "core/state/tables.h"
 #include "services/daemon/api/documents/release_documents.h"
 #include "services/daemon/api/documents/service_summary.h"
+#include "services/daemon/api/documents/usage_document.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/routes/routes.h"
@@ -30,6 +32,8 @@ namespace {
 
 // A board that does not answer must delay no command by more than 2 s.
 constexpr int64_t kMaxReadingsTimeoutMs = 1'400;
+// `stats` asks for the usage while it waits for its second sample.
+constexpr int64_t kUsageTimeoutMs = 900;
 
 schema::NodeOverview node_overview(NodeId id, const NodeDescription& description) {
   schema::NodeOverview out;
@@ -66,6 +70,7 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
   from_string(to_string(view.state), out.state);
   out.availability = node.spec.availability;
   out.is_shut_down = node.is_shut_down;
+  out.is_succeeded = node.is_succeeded;
   out.encrypts = encrypts_by_default(node);
   out.has_lost_wireguard = node.has_lost_wireguard;
   out.has_cluster_secrets = node.manager || node.description.has_cluster_secrets;
@@ -195,6 +200,17 @@ void show_losses(const CallPtr& call) {
   collect_all_readings(*call, [call](const auto& readings) { reply_losses(call, readings); });
 }
 
+void show_usage(const CallPtr& call) {
+  collect_all_readings(
+      *call,
+      [call](const wire::ReadingsByNode& readings) {
+        if (!call->cluster.cluster_row())
+          return call->fail(unavailable("this node is no longer a manager"));
+        call->reply(json::write(site_usage(*call->cluster.tables(), readings)));
+      },
+      milliseconds(kUsageTimeoutMs));
+}
+
 // A service that fails or waits without a dependency has the same cause as that one.
 void pass_lost_nodes_on(const state::Tables& tables,
                         std::vector<schema::ServiceOverview>& services) {
@@ -217,6 +233,7 @@ constexpr std::array kOverviewRoutes{
     Route{"GET", "/edgeswarm/v1/overview/local", Access::kAnyNode, show_local_overview},
     Route{"GET", "/edgeswarm/v1/overview/losses", Access::kLinearizable, show_losses},
     Route{"GET", "/edgeswarm/v1/readings", Access::kAnyNode, show_readings},
+    Route{"GET", "/edgeswarm/v1/usage", Access::kManager, show_usage},
 };
 
 }  // namespace
@@ -242,12 +259,15 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
   out.overlaps = network_overlaps(backends);
   out.stacks = stack_overviews(backends);
+  const state::Draft draft(tables);
+  const placement::SharedData shared(draft);
   for (const auto& [id, service] : tables.rows<Service>()) {
-    if (!is_one_off(*service->spec.task))
-      out.services.push_back(service_overview(backends, *service));
+    if (is_one_off(*service->spec.task)) continue;
+    out.services.push_back(service_overview(backends, *service));
+    if (std::string unseen = shared.unseen_by(*service); !unseen.empty())
+      out.services.back().unseen_data = std::move(unseen);
   }
   pass_lost_nodes_on(tables, out.services);
-  const state::Draft draft(tables);
   volumes::MountIndex mounts(draft);
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kAbandoned &&

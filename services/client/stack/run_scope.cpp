@@ -1,0 +1,45 @@
+#include "services/client/stack/run_scope.h"
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "core/model/dependency.h"
+#include "core/model/host_path.h"
+#include "core/model/stack.h"
+
+namespace es::client {
+
+void narrow_for_run(ProjectStack& project, const std::string& service) {
+  std::vector<StackService>& services = project.stack.services;
+  std::set<std::string> needed{service};
+  for (const StackService& one : std::views::reverse(services)) {  // They are in start order.
+    if (!needed.contains(one.name())) continue;
+    for (const Dependency& other : dependencies_of(one.container().labels))
+      needed.insert(other.service);
+  }
+  std::erase_if(services, [&](const StackService& one) { return !needed.contains(one.name()); });
+
+  ServiceSpec& spec = std::ranges::find(services, service, &StackService::name)->spec;
+  spec.mode = {};
+  spec.mode.replicated.emplace().replicas = 0;
+  if (spec.endpoint) spec.endpoint->ports.clear();
+  std::erase_if(spec.labels, [](const auto& label) {
+    return label.first.starts_with("edgeswarm.") && label.first != kInPlaceLabel;
+  });
+
+  const auto is_mounted = [&](const auto& matches) {
+    return std::ranges::any_of(services, [&](const StackService& one) {
+      return std::ranges::any_of(one.container().mounts, matches, &Mount::source);
+    });
+  };
+  std::erase_if(project.paths, [&](const BoundPath& path) {
+    return !is_mounted(
+        [&](const std::string& source) { return is_within(source, path.content.path); });
+  });
+  std::erase_if(project.stack.volumes, [&](const StackVolume& volume) {
+    return !is_mounted([&](const std::string& source) { return source == volume.name; });
+  });
+}
+
+}  // namespace es::client
