@@ -11,6 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "services/client/console/document.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/console/exit_code.h"
