@@ -22,6 +22,7 @@ struct HeapUse {
 
 std::vector<TaskMemory> tasks_using(const std::vector<HeapUse>& uses) {
   std::vector<TaskMemory> tasks;
+  tasks.reserve(uses.size());
   for (const HeapUse& use : uses)
     tasks.push_back({TaskId(), use.reserved * kMebi, (use.resident + use.swapped) * kMebi,
                      use.cached * kMebi, use.swapped * kMebi, use.swappable * kMebi});
