@@ -123,7 +123,8 @@ Result<std::shared_ptr<NewLayer>> LayerStore::begin_layer() const {
 
 Status LayerStore::sync() const {
   const os::FileHandle directory(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory || syncfs(directory.get()) != 0) return os::os_error("cannot sync " + dir_);
+  if (!directory || !os::sync_file_system(directory.get()))
+    return os::os_error("cannot sync " + dir_);
   return {};
 }
 

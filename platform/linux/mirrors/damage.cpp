@@ -231,7 +231,7 @@ Status UnexplainedChanges::finish_round() {
   }
   if (!blanked.empty())
     return damage_error(about_paths("has erased a part of ", std::move(blanked)), true);
-  return !std::exchange(is_dirty_, false) || syncfs(root_.descriptor()) == 0
+  return !std::exchange(is_dirty_, false) || os::sync_file_system(root_.descriptor())
              ? Status()
              : os::os_error("cannot sync " + directory_);
 }

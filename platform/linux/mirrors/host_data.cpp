@@ -67,7 +67,7 @@ Status move_into_place(const std::string& complete, const std::string& directory
         !volumes::move_unless_taken(from.get(), to.get(), name.c_str()))
       return os::os_error("cannot move the files into " + directory);
   }
-  if (syncfs(to.get()) != 0) return os::os_error("cannot write " + directory);
+  if (!os::sync_file_system(to.get())) return os::os_error("cannot write " + directory);
   return os::remove_tree(complete);
 }
 

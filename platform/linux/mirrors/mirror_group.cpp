@@ -53,7 +53,7 @@ class GroupWriter {
 
 Status sync_disk_of(const std::string& directory) {
   ES_TRY(const os::FileHandle handle, os::open_file(directory, O_RDONLY | O_DIRECTORY));
-  return syncfs(handle.get()) == 0 ? Status() : os::os_error("cannot sync " + directory);
+  return os::sync_file_system(handle.get()) ? Status() : os::os_error("cannot sync " + directory);
 }
 
 Status apply_logged(const MirrorGroup& group, std::span<LoggedPass> passes) {

@@ -280,8 +280,9 @@ class PassReceiver {
   Status sync() {
     const os::FileHandle journal = std::exchange(journal_, {});
     pacer_ = {};  // It keeps the file open, and FUSE cannot remove an open file.
-    if ((journal && fsync(journal.get()) != 0) || (std::exchange(has_unsynced_files_, false) &&
-                                                   syncfs(mirrors_.front().root.descriptor()) != 0))
+    if ((journal && fsync(journal.get()) != 0) ||
+        (std::exchange(has_unsynced_files_, false) &&
+         !os::sync_file_system(mirrors_.front().root.descriptor())))
       return os::os_error("cannot sync " + mirrors_.front().directory.path());
     return {};
   }

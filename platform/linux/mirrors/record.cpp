@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/base/big_endian.h"
+#include "core/base/unset_bytes.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/rooted_dir.h"
@@ -34,7 +35,7 @@ void Compressor::compress(Record& record) {
   if (record.kind != Record::kWrite) return;
   if (!context_) context_.reset(ZSTD_createCCtx());
   if (!context_) return;
-  std::string packed(record.data.size() - 1, '\0');
+  std::string packed = unset_bytes(record.data.size() - 1);
   const size_t size = ZSTD_compressCCtx(context_.get(), packed.data(), packed.size(),
                                         record.data.data(), record.data.size(), 1);
   if (ZSTD_isError(size)) return;
@@ -52,7 +53,7 @@ Status unpack_change(Record& record) {
                         (record.kind != Record::kWrite || record.length <= kMaxWriteBytes);
   if (!is_valid) return invalid("a change of a file is malformed");
   if (record.kind != Record::kWrite || record.data.size() == record.length) return {};
-  std::string bytes(static_cast<size_t>(record.length), '\0');
+  std::string bytes = unset_bytes(static_cast<size_t>(record.length));
   if (ZSTD_decompress(bytes.data(), bytes.size(), record.data.data(), record.data.size()) !=
       bytes.size())
     return invalid("compressed data is damaged");

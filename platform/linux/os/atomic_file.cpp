@@ -36,14 +36,29 @@ Status sync_directory_of(const std::string& path) {
 
 // The vfat driver of Linux 6.12 gives a renamed file its size and its clusters only when it writes
 // the file's inode, so fsync of the directory alone stores an empty file. In a new directory, that
-// call may store nothing. It still follows syncfs, because it flushes the cache of the device.
+// call may store nothing. It still follows syncfs, because it flushes the cache of the device. The
+// kernel also reports success if the server of a FUSE file system has no such call.
 bool sync_directory(int directory) {
 #ifndef __APPLE__
   struct statfs disk{};
-  if (fstatfs(directory, &disk) == 0 && disk.f_type == MSDOS_SUPER_MAGIC && syncfs(directory) != 0)
+  if (fstatfs(directory, &disk) == 0 &&
+      (disk.f_type == MSDOS_SUPER_MAGIC || disk.f_type == FUSE_SUPER_MAGIC) &&
+      !sync_file_system(directory))
     return false;
 #endif
   return fsync(directory) == 0;
+}
+
+// For FUSE, syncfs(2) only hands the data to the server, whose own writes then wait in the cache of
+// another file system or of a device. Nothing tells which one that is, so all are synced.
+bool sync_file_system([[maybe_unused]] int file) {
+#ifndef __APPLE__
+  struct statfs disk{};
+  if (syncfs(file) != 0 || fstatfs(file, &disk) != 0) return false;
+  if (disk.f_type != FUSE_SUPER_MAGIC) return true;
+#endif
+  sync();
+  return true;
 }
 
 Status write_file_atomically(const std::string& path, std::string_view bytes, unsigned mode) {

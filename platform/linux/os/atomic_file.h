@@ -19,8 +19,12 @@ Status rename_durably(const std::string& from, const std::string& to);
 // Succeeds if there is no such file. Errors: kIo.
 Status remove_file(const std::string& path);
 
-// Makes the renames and removals in the open `directory` durable. On FAT, it writes all dirty data
-// of that file system. Returns false, and sets errno, if it fails.
+// Makes the renames and removals in the open `directory` durable. On FAT and FUSE, it does so with
+// sync_file_system(). Returns false, and sets errno, if it fails.
 bool sync_directory(int directory);
+
+// Makes all changes to the file system of the open `file` durable. Use it instead of syncfs(2).
+// Returns false, and sets errno, if it fails.
+bool sync_file_system(int file);
 
 }  // namespace es::os

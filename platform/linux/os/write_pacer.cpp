@@ -22,7 +22,7 @@ constexpr uint64_t kMaxMetadataCost = 4'096;
 #ifdef ES_CLIENT
 // The disk of a laptop needs no pacing.
 Status write_back(const std::vector<FileHandle>&, bool) { return {}; }
-Status sync_file_system(int) { return {}; }
+Status write_back_metadata(int) { return {}; }
 #else
 // `waits`: for what an earlier call has started; otherwise, it starts the writes.
 Status write_back(const std::vector<FileHandle>& files, bool waits) {
@@ -34,7 +34,7 @@ Status write_back(const std::vector<FileHandle>& files, bool waits) {
   return {};
 }
 
-Status sync_file_system(int directory) {
+Status write_back_metadata(int directory) {
   return syncfs(directory) == 0 ? Status() : os_error("cannot write");
 }
 #endif
@@ -54,7 +54,7 @@ Status WritePacer::changed(int directory, Change change) {
   metadata_cost_ += static_cast<uint64_t>(change);
   if (metadata_cost_ < kMaxMetadataCost) return {};
   metadata_cost_ = 0;
-  return sync_file_system(directory);
+  return write_back_metadata(directory);
 }
 
 Status WritePacer::write(int file, std::string_view bytes) {

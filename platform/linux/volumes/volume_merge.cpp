@@ -393,7 +393,7 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
     ES_CHECK(stage(is_directory ? source + changes.taken[i] : source, staged(i), owner, pacer));
     ES_CHECK(pacer.changed(data_.descriptor(), os::WritePacer::Change::kFile));
   }
-  if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + scratch);
+  if (!os::sync_file_system(data_.descriptor())) return os::os_error("cannot sync " + scratch);
   for (const std::string& path : changes.dropped)
     ES_CHECK(remove(path, changes.saved.contains(path)));
   for (size_t i = 0; i < changes.taken.size(); ++i) {
@@ -408,7 +408,7 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
                ? is_missing(one.first)
                : counts_as_data(one.first, one.second) && one.second.is_left_out;
   });
-  if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
+  if (!os::sync_file_system(data_.descriptor())) return os::os_error("cannot sync " + directory_);
   return record(content, std::move(project));
 }
 

@@ -384,7 +384,7 @@ Status VolumeStore::move_out(const std::string& name, const std::string& directo
   ES_CHECK(os::make_directories(directory.substr(0, directory.rfind('/')), 0700));
   // The tasks of the volume may not have synced what they wrote.
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
-  if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
+  if (!os::sync_file_system(data.get())) return os::os_error("cannot sync " + data_path(name));
   ES_CHECK(index_.remove(name));
   return os::rename_durably(directory_of(name), directory);
 }
@@ -456,7 +456,7 @@ Status VolumeStore::exchange_data(const std::string& name, const std::string& re
     ES_CHECK(os::rename_durably(waiting, data_path(replacement)));
   }
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
-  if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
+  if (!os::sync_file_system(data.get())) return os::os_error("cannot sync " + data_path(name));
   if (const std::string base = directory_of(replacement) + kMergeRecordFile; os::exists(base))
     ES_CHECK(os::rename_durably(base, directory_of(name) + kMergeRecordFile));
   return {};
@@ -709,7 +709,7 @@ Status VolumeStore::fill(const std::string& name, int source) const {
     static_cast<void>(os::remove_tree(scratch).ok());  // the disk may be full
     return copied;
   }
-  if (syncfs(copy.get()) != 0) return os::os_error("cannot sync " + scratch);
+  if (!os::sync_file_system(copy.get())) return os::os_error("cannot sync " + scratch);
   ES_CHECK(os::rename_durably(scratch, directory_of(name) + "/seed"));
   return move_seed(name);
 }

@@ -17,7 +17,9 @@ from lib.programs import shell
 from lib.status import problems
 from lib.waiting import wait_for
 
-FIRST, _, LAST = os.environ.get("ES_DISK_SEEDS", "0-3").partition("-")
+FIRST, _, LAST = os.environ.get("ES_DISK_SEEDS", "").partition("-")
+# There is one seed for each file system, and one that cuts the power of a promoted mirror on FUSE.
+SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else (0, 1, 2, 3, 151)
 EVENTS_PER_SEED = 3
 # The file `hole` makes the volume large, and costs nothing. The task ends when it has lost its disk.
 TASK = shell("while touch /data/heartbeat; do sleep 0.5; done; exit 1")
@@ -163,7 +165,7 @@ class Site:
         return self.random.choice(events), self.random.choice((self.owner, self.owner, self.keeper))
 
 
-@pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_copies_are_exact(seed):
     if reason := missing_requirement():
         pytest.skip(reason)
