@@ -1,6 +1,7 @@
 // The edgeswarm program: the daemon, and the command line that controls it.
 
 #include "core/wire/backup_stream.h"
+#include "core/wire/task_stream.h"
 #include "platform/linux/crypto/self_test.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/cli.h"
@@ -8,6 +9,7 @@
 #include "services/daemon/run.h"
 #include "services/onboard/backup/scheduled_run.h"
 #include "services/onboard/commands/table.h"
+#include "services/onboard/updater/relayed_stick.h"
 
 extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
 
@@ -43,5 +45,7 @@ int main(int argc, char** argv) {
     static_cast<void>(es::daemon::lock_memory().ok());
     return es::client::backup::run_scheduled_backup();
   }
+  if (argc == 3 && argv[0] == es::wire::kStickProcessName)
+    return es::client::channel::serve_stick_of_worker(argv[1], argv[2]);
   return es::client::cli::run(argc, argv, kDaemon, &es::client::cli::kOnboard);
 }

@@ -16,6 +16,7 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/channel_settings.h"
+#include "core/model/volume_repair.h"
 
 namespace es {
 
@@ -80,12 +81,14 @@ enum class BundleFault : uint8_t {
   kPending = 3,
   kWaiting = 4,
   kNodeKept = 5,
+  kNotRepaired = 6,
 };
 constexpr auto enum_names(BundleFault) {
   using enum BundleFault;
   return std::array{EnumName{kFailed, "failed"},           EnumName{kRefused, "refused"},
                     EnumName{kUnreachable, "unreachable"}, EnumName{kPending, "pending"},
-                    EnumName{kWaiting, "waiting"},         EnumName{kNodeKept, "node kept"}};
+                    EnumName{kWaiting, "waiting"},         EnumName{kNodeKept, "node kept"},
+                    EnumName{kNotRepaired, "not repaired"}};
 }
 
 // Why one manager gets no bundle.
@@ -185,6 +188,7 @@ struct Channel {
   // The stacks that the last bundle has left unchanged during the trial of an earlier release.
   std::vector<std::string> unproven_stacks = {};
   ChannelCheck check = {};
+  std::vector<RepairRecord> repairs = {};  // the oldest first; at most kMaxRepairRecords
 
   // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
   bool needs_manager_for(const BundleId& bundle) const {
@@ -202,7 +206,7 @@ struct Channel {
       field(12, "UnprovenStacks", &Channel::unproven_stacks),
       field(13, "Check", &Channel::check, since(12)), field(25, "Settings", &Channel::settings),
       field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes),
-      field(35, "Output", &Channel::output));
+      field(35, "Output", &Channel::output), field(36, "Repairs", &Channel::repairs, since(15)));
   bool operator==(const Channel&) const = default;
 };
 
@@ -223,27 +227,37 @@ Channel channel_named(const std::vector<Channel>& channels, const std::string& n
 bool yields_to_later_upgrade(const std::vector<Channel>& channels, const BundleId& bundle);
 
 enum class ChannelAction : uint8_t {
-  kClaim = 0,        // The node is going to download the bundle.
-  kUnclaim = 1,      // The node's source no longer has the bundle that it has claimed.
-  kUpgrade = 2,      // The leader must roll out the programs of the bundle, which a manager has.
-  kWait = 3,         // The bundle could not be applied, for a cause that may pass.
-  kFinish = 4,       // The bundle is applied, and has no stacks whose releases would say so.
-  kReport = 5,       // The node has a problem, or none if the cause is empty.
-  kDismiss = 6,      // The user ends the claim and all problems.
-  kConfigure = 7,    // The bundle asks for other URLs or another window, or has removed its nodes.
-  kConfirm = 8,      // A URL has served the bundle.
-  kKeepOutput = 9,   // A task of the bundle has failed, and may be removed with its output.
-  kAnswered = 10,    // For ChannelCheck: a server has sent a header.
-  kUnanswered = 11,  // No server has sent one.
+  kClaim = 0,         // The node is going to download the bundle.
+  kUnclaim = 1,       // The node's source no longer has the bundle that it has claimed.
+  kUpgrade = 2,       // The leader must roll out the programs of the bundle, which a manager has.
+  kWait = 3,          // The bundle could not be applied, for a cause that may pass.
+  kFinish = 4,        // The bundle is applied, and has no stacks whose releases would say so.
+  kReport = 5,        // The node has a problem, or none if the cause is empty.
+  kDismiss = 6,       // The user ends the claim and all problems.
+  kConfigure = 7,     // The bundle asks for other URLs or another window, or has removed its nodes.
+  kConfirm = 8,       // A URL has served the bundle.
+  kKeepOutput = 9,    // A task of the bundle has failed, and may be removed with its output.
+  kAnswered = 10,     // For ChannelCheck: a server has sent a header.
+  kUnanswered = 11,   // No server has sent one.
+  kBeginRepair = 12,  // The node may run the repair only if its record then says that it has begun.
+  kEndRepair = 13,    // It has failed if there is a cause.
 };
 constexpr auto enum_names(ChannelAction) {
   using enum ChannelAction;
-  return std::array{EnumName{kClaim, "claim"},       EnumName{kUnclaim, "unclaim"},
-                    EnumName{kUpgrade, "upgrade"},   EnumName{kWait, "wait"},
-                    EnumName{kFinish, "finish"},     EnumName{kReport, "report"},
-                    EnumName{kDismiss, "dismiss"},   EnumName{kConfigure, "configure"},
-                    EnumName{kConfirm, "confirm"},   EnumName{kKeepOutput, "keep output"},
-                    EnumName{kAnswered, "answered"}, EnumName{kUnanswered, "unanswered"}};
+  return std::array{EnumName{kClaim, "claim"},
+                    EnumName{kUnclaim, "unclaim"},
+                    EnumName{kUpgrade, "upgrade"},
+                    EnumName{kWait, "wait"},
+                    EnumName{kFinish, "finish"},
+                    EnumName{kReport, "report"},
+                    EnumName{kDismiss, "dismiss"},
+                    EnumName{kConfigure, "configure"},
+                    EnumName{kConfirm, "confirm"},
+                    EnumName{kKeepOutput, "keep output"},
+                    EnumName{kAnswered, "answered"},
+                    EnumName{kUnanswered, "unanswered"},
+                    EnumName{kBeginRepair, "begin repair"},
+                    EnumName{kEndRepair, "end repair"}};
 }
 
 // The body of POST /channels, and the command for the leader.
@@ -265,6 +279,7 @@ struct UpdateChannel {
   std::string output = {};              // for `keep output`
   // For `answered` and `unanswered`: the phase of the check before the manager has asked.
   CheckPhase phase = CheckPhase::kNone;
+  std::string repair = {};  // for `begin repair` and `end repair`
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &UpdateChannel::name), field(2, "Action", &UpdateChannel::action),
@@ -274,7 +289,8 @@ struct UpdateChannel {
       field(9, "Node", &UpdateChannel::node), field(10, "Phase", &UpdateChannel::phase),
       field(25, "URLs", &UpdateChannel::urls), field(26, "Window", &UpdateChannel::window),
       field(27, "KeptNodes", &UpdateChannel::kept_nodes), field(28, "URL", &UpdateChannel::url),
-      field(35, "Output", &UpdateChannel::output));
+      field(35, "Output", &UpdateChannel::output),
+      field(36, "Repair", &UpdateChannel::repair, since(15)));
   bool operator==(const UpdateChannel&) const = default;
 };
 

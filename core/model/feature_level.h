@@ -20,7 +20,9 @@
 namespace es {
 
 // The level of this version.
-constexpr uint32_t kFeatureLevel = 14;
+constexpr uint32_t kFeatureLevel = 15;
+// From this level on, a bundle can repair volumes, and a copy counts the outages of its board.
+constexpr uint32_t kRepairLevel = 15;
 // From this level on, backups have the host directories of global services, and a run records what it has checked.
 constexpr uint32_t kGlobalDirectoryLevel = 14;
 // From this level on, the tables say which writers to shared storage have no fence.

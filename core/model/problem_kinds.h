@@ -34,6 +34,7 @@ inline constexpr Kind kKinds[] = {
     {"backup-overdue", kTables, "a backup is an hour late, or the clock is not set"},
     {"bundle-failed", kTables, "the bundle of a channel has failed"},
     {"bundle-kept-node", kTables, "a node that a bundle should remove was not down"},
+    {"bundle-not-repaired", kTables, "a repair of the last bundle was refused, or has failed"},
     {"bundle-waiting", kTables, "the site lacks something for the bundle of a channel"},
     {"bundle-refused", kTables, "the bundle of a channel is not accepted"},
     {"bundle-unreachable", kTables, "a channel has not answered for hours"},

@@ -197,6 +197,8 @@ Result<DeviceMapping> parse_device(std::string_view text) {
 }
 
 Status check_task_setting(std::string_view name, std::string_view value) {
+  if ((name == kDevicesLabel || name == kSharedDevicesLabel) && value.contains('*'))
+    return invalid("a device cannot have a pattern; name it as `edgeswarm device ls` does");
   TaskSettings settings;
   return apply_task_setting(name, value, settings);
 }

@@ -205,7 +205,10 @@ struct VolumeCopy {
   VolumeTraits traits = {};  // as its node has reported them
   // Its last task has mounted it as an external volume, so the stack that has made it does not own it.
   bool is_external = false;
+  // This rises when a bound copy is stranded, and again when it is back, so it is odd in between.
+  uint64_t outage_count = 0;
 
+  bool is_stranded() const { return outage_count % 2 == 1; }
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
   std::optional<PendingDemotion> demotion = {};  // only if it is abandoned
 
@@ -265,7 +268,8 @@ struct VolumeCopy {
       field(37, "Lineage", &VolumeCopy::lineage, since(13)),
       field(38, "BarredVersions", &VolumeCopy::barred_versions, since(13)),
       field(39, "Traits", &VolumeCopy::traits, since(13)),
-      field(40, "External", &VolumeCopy::is_external, since(13)));
+      field(40, "External", &VolumeCopy::is_external, since(13)),
+      field(41, "Outages", &VolumeCopy::outage_count, since(15)));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -5,6 +5,7 @@
 #include "core/model/image_reference.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/network_services.h"
+#include "core/orchestrator/repairs.h"
 #include "core/orchestrator/revocation.h"
 #include "core/orchestrator/upgrade.h"
 
@@ -162,6 +163,22 @@ void note_answer(const UpdateChannel& command, Channel& channel, state::Draft& d
                   channel.cause);
 }
 
+Status dismiss_problems(Channel& channel) {
+  const Channel before = channel;
+  channel.claim.reset();
+  channel.cause.clear();
+  channel.problems.clear();
+  channel.kept_nodes.clear();
+  for (RepairRecord& record : channel.repairs) {
+    if (record.outcome != RepairOutcome::kDone) record.bundle.clear();
+  }
+  if (channel == before)
+    return not_found("bundles of the name " + channel.name +
+                     " have no problem; see `edgeswarm status`");
+  channel.output.clear();
+  return {};
+}
+
 Status change_channel(const UpdateChannel& command, Channel& channel, state::Draft& draft,
                       const CommandContext& context) {
   switch (command.action) {
@@ -203,17 +220,14 @@ Status change_channel(const UpdateChannel& command, Channel& channel, state::Dra
     case ChannelAction::kConfirm:
       ES_CHECK(check_bundle_is_due(command, channel));
       return change_settings(command, channel);
-    case ChannelAction::kDismiss:
-      if (!channel.claim && channel.cause.empty() && channel.problems.empty() &&
-          channel.kept_nodes.empty())
-        return not_found("bundles of the name " + channel.name +
-                         " have no problem; see `edgeswarm status`");
-      channel.claim.reset();
-      channel.cause.clear();
-      channel.output.clear();
-      channel.problems.clear();
-      channel.kept_nodes.clear();
+    case ChannelAction::kBeginRepair:
+      ES_CHECK(check_bundle_is_due(command, channel));
+      return begin_repair(command, channel, draft);
+    case ChannelAction::kEndRepair:
+      end_repair(command, channel);
       return {};
+    case ChannelAction::kDismiss:
+      return dismiss_problems(channel);
   }
   return invalid("the action is unknown");
 }

@@ -49,6 +49,7 @@ struct Bundle {
   bool has_stacks = false;
   bool has_alerts = false;
   bool has_backup_schedule = false;
+  bool has_repairs = false;
   bool is_delta = false;
   // It has a program or a system, and nothing else, not even something that this program cannot read.
   bool has_only_upgrade = false;

@@ -84,6 +84,9 @@ class Installation {
   Next check_images();
   Next set_alerts();
   Next set_backup_schedule();
+  Next repair_volumes() {
+    return bundle_.has_repairs ? set_on_manager(Stage::kRepairVolumes, "repairs") : nothing();
+  }
   Next read_stacks();
   Next fetch_images();
   Next load_images();
@@ -96,8 +99,8 @@ class Installation {
   Next record_in_cluster();
 
   // The program comes before the rest, which may fail for the very reason that it is meant to remove.
-  // Alerts come before the stacks, so that they can tell of a release that fails. A local system comes
-  // last, because it ends with a reboot.
+  // Alerts come before the stacks, so that they can tell of a release that fails. A release would
+  // wait for a stranded volume, so repairs precede it, too. A local system comes last, because it ends with a reboot.
   static constexpr std::array kRulesBeforeImages{&Installation::check_request,
                                                  &Installation::confirm_source,
                                                  &Installation::prepare,
@@ -121,6 +124,7 @@ class Installation {
                                                  &Installation::check_images,
                                                  &Installation::set_alerts,
                                                  &Installation::set_backup_schedule,
+                                                 &Installation::repair_volumes,
                                                  &Installation::read_stacks,
                                                  &Installation::fetch_images,
                                                  &Installation::load_images};
@@ -378,8 +382,8 @@ Installation::Next Installation::check_images() {
     return unsupported(
         "the rest of the bundle needs a newer edgeswarm; repeat this command after the reboot");
   ES_CHECK(bundle_.understood);
-  const bool needs_manager =
-      bundle_.has_stacks || bundle_.has_alerts || bundle_.has_backup_schedule;
+  const bool needs_manager = bundle_.has_stacks || bundle_.has_alerts ||
+                             bundle_.has_backup_schedule || bundle_.has_repairs;
   if (needs_manager || bundle_.has_images) ES_CHECK(facts_.daemon);
   if (needs_manager && facts_.standing == Standing::kLocked)
     return unavailable(

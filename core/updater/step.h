@@ -48,7 +48,8 @@ enum class Stage : uint8_t {
   kCheckImages,    // Checks that they have one for this node.
   kSetAlerts,
   kSetBackupSchedule,
-  kReadStacks,  // Returns whether any is to be deployed.
+  kRepairVolumes,  // Runs the repairs that the cluster has not tried.
+  kReadStacks,     // Returns whether any is to be deployed.
   kFetchImages,
   kLoadImages,  // Loads none if the cluster would refuse the stacks that were read.
   kDeploy,

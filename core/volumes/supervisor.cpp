@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/feature_level.h"
 #include "core/state/image_catalog.h"
 #include "core/state/volume_bindings.h"
 #include "core/volumes/demotions.h"
@@ -39,6 +40,21 @@ std::string fault_of_move(const state::Round& round, const VolumeCopies& copies)
       return "that node has got another volume " + copy->name;
   }
   return {};
+}
+
+// A repair must know whether a stranded volume has been in use since, also after an election.
+void count_outages(state::Round& round, NodeId node) {
+  if (round.draft.base().feature_level() < kRepairLevel) return;
+  const NodeState state = round.liveness.of(node);
+  for (const Ref<VolumeCopy>& known : round.draft.copies_on(node)) {
+    const bool is_away = state == NodeState::kDown || known->is_absent() || known->is_missing();
+    if (known->state != CopyState::kBound || is_away == known->is_stranded() ||
+        (!is_away && state != NodeState::kReady))
+      continue;
+    VolumeCopy copy = *known;
+    ++copy.outage_count;
+    round.draft.put(std::move(copy));
+  }
 }
 
 // Only of loaded images do the tables say where they are.
@@ -150,6 +166,7 @@ std::set<NodeId> VolumeSupervisor::run(state::Round& round) {
   for (const Ref<Node>& node : round.draft.nodes()) {
     advance_drain(round, *node);
     discard_old_copies(round.draft, *node);
+    count_outages(round, node->id);
   }
   reconcile_copies(round, affected);
   deadline_ = round.wake;

@@ -193,6 +193,24 @@ struct SilentNfsServer {
 constexpr Duration kSampleInterval = minutes(1);
 constexpr size_t kMaxSamples = 24 * 60;
 
+constexpr Duration kServiceSampleInterval = minutes(5);
+constexpr size_t kMaxServiceSamples = 24 * 12;
+constexpr size_t kMaxSampledServices = 64;
+
+// The most that the tasks of a service have used together on a node, in each kServiceSampleInterval since
+// the first of them has run, the oldest first.
+struct ServiceSamples {
+  std::string service;
+  std::vector<int32_t> memory_kib = {};
+  std::vector<int32_t> cpu_millicores = {};
+
+  static constexpr auto kFields =
+      field_list(field(1, "Service", &ServiceSamples::service),
+                 field(2, "MemoryKiB", &ServiceSamples::memory_kib),
+                 field(3, "MilliCPUs", &ServiceSamples::cpu_millicores));
+  bool operator==(const ServiceSamples&) const = default;
+};
+
 // A node's readings of the last day. Each list has a value for each kSampleInterval, the oldest first.
 struct ReadingsHistory {
   static constexpr int32_t kUnknown = -10'000;
@@ -202,13 +220,17 @@ struct ReadingsHistory {
   std::vector<int32_t> memory_permille = {};
   std::vector<int32_t> disk_permille = {};
   std::vector<int32_t> temperature_decicelsius = {};
+  std::vector<ServiceSamples> services = {};
+  uint32_t last_service_minutes = 0;  // how many of the last values above are in their last one
 
   static constexpr auto kFields =
       field_list(field(1, "AgeNanoseconds", &ReadingsHistory::age_ns),
                  field(2, "CPUPermille", &ReadingsHistory::cpu_permille),
                  field(3, "MemoryPermille", &ReadingsHistory::memory_permille),
                  field(4, "DiskPermille", &ReadingsHistory::disk_permille),
-                 field(5, "TemperatureDecicelsius", &ReadingsHistory::temperature_decicelsius));
+                 field(5, "TemperatureDecicelsius", &ReadingsHistory::temperature_decicelsius),
+                 field(6, "Services", &ReadingsHistory::services),
+                 field(7, "LastServiceMinutes", &ReadingsHistory::last_service_minutes));
   bool operator==(const ReadingsHistory&) const = default;
 };
 
@@ -224,6 +246,20 @@ struct DamagedImage {
   bool operator==(const DamagedImage&) const = default;
 };
 constexpr size_t kMaxDamagedImages = 8;
+
+// What edgeswarm.conf says about bundles and reports.
+struct UpdateSettings {
+  bool trusts_a_key = false;
+  bool takes_sticks = false;
+  bool has_channel = false;
+  bool sends_reports = false;
+
+  static constexpr auto kFields = field_list(field(1, "TrustsKey", &UpdateSettings::trusts_a_key),
+                                             field(2, "Sticks", &UpdateSettings::takes_sticks),
+                                             field(3, "Channel", &UpdateSettings::has_channel),
+                                             field(4, "Reports", &UpdateSettings::sends_reports));
+  bool operator==(const UpdateSettings&) const = default;
+};
 
 // Times are counters: the use of the processors is the ratio of their changes between two readings.
 struct NodeReadings {
@@ -265,6 +301,7 @@ struct NodeReadings {
   HostPaths host_paths = {};  // The sources of the services' bind mounts; only with the tasks.
   std::vector<TaskPeak> task_peaks = {};   // only with the tasks
   std::optional<DayPeaks> day_peaks = {};  // only with the tasks
+  UpdateSettings updates = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -295,7 +332,7 @@ struct NodeReadings {
       field(39, "SupersededState", &NodeReadings::superseded_state),
       field(42, "HostPaths", &NodeReadings::host_paths),
       field(43, "TaskPeaks", &NodeReadings::task_peaks),
-      field(44, "DayPeaks", &NodeReadings::day_peaks),
+      field(44, "DayPeaks", &NodeReadings::day_peaks), field(45, "Updates", &NodeReadings::updates),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };
@@ -307,12 +344,15 @@ struct ReadingsRequest {
   bool with_tasks = false;
   bool is_recursive = false;  // the receiver also asks all other nodes, and forwards their replies
   bool with_history = false;
+  // Only from the leader, for the board's LED: whether `status` had no error when it last looked.
+  std::optional<bool> is_site_well = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Request", &ReadingsRequest::request),
                  field(2, "WithTasks", &ReadingsRequest::with_tasks),
                  field(3, "Recursive", &ReadingsRequest::is_recursive),
-                 field(4, "WithHistory", &ReadingsRequest::with_history));
+                 field(4, "WithHistory", &ReadingsRequest::with_history),
+                 field(5, "SiteWell", &ReadingsRequest::is_site_well));
 };
 
 struct ReadingsReply {

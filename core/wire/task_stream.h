@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 
 #include "core/base/fields.h"
@@ -54,11 +55,22 @@ struct NodeAccess {
   static constexpr auto kFields = field_list();
 };
 
+// The stream carries a bundle from a USB stick in a worker to a manager
+// (docs/internals/formats/bundle.md#from-a-worker).
+struct StickOffer {
+  static constexpr auto kFields = field_list();
+};
+
+// With this as its first argument, the program serves such a stream on the socket kStickFd. The
+// daemon's socket and its edgeswarm.conf follow.
+constexpr std::string_view kStickProcessName = "edgeswarm-stick";
+constexpr int kStickFd = 3;
+
 // What a stream reaches. With an UpgradeOrder, it carries a bundle
 // (docs/internals/formats/upgrade.md); with the ID of a mirror, which only a PassStream may name, a
-// pass to that mirror.
+// pass to that mirror. A StickOffer needs a PassStream, too.
 using StreamTarget = std::variant<TaskAccess, VolumeAccess, NodeAccess, UpgradeOrder, LogRequest,
-                                  VolumeMirrorId, BackupDestination>;
+                                  VolumeMirrorId, BackupDestination, StickOffer>;
 
 // A segment with nothing set is a keepalive; the node's first one accepts the stream.
 struct StreamSegment {
@@ -72,14 +84,17 @@ struct StreamSegment {
   bool has_more = false;  // in a stream of logs: the batch continues in the next segment
   // With `is_reset`: a mirror takes no pass, because it is being exported.
   bool is_exported = false;
+  // In the segment that accepts a stream: the other node may dial a connection for it with this number.
+  uint64_t ticket = 0;
+  bool has_moved = false;  // all further data of this direction is on that connection
 
   static constexpr auto kFields = field_list(
       field(1, "Data", &StreamSegment::data),
       field(2, "Acknowledged", &StreamSegment::acknowledged_bytes),
       field(3, "End", &StreamSegment::is_end), field(4, "Reset", &StreamSegment::is_reset),
       field(5, "Error", &StreamSegment::error), field(6, "Sequence", &StreamSegment::sequence),
-      field(7, "More", &StreamSegment::has_more),
-      field(8, "Exported", &StreamSegment::is_exported));
+      field(7, "More", &StreamSegment::has_more), field(8, "Exported", &StreamSegment::is_exported),
+      field(9, "Ticket", &StreamSegment::ticket), field(10, "Moved", &StreamSegment::has_moved));
 };
 
 // From the manager to the node. `stream` is the manager's number for it.
@@ -102,8 +117,8 @@ struct StreamOutput {
                                              field(2, "Segment", &StreamOutput::segment));
 };
 
-// A message of a stream that carries a pass to a mirror (docs/internals/formats/volume-pass.md).
-// Any node may open one. Being another kind of message, it can never reach a task.
+// A message of a stream that carries a pass to a mirror (docs/internals/formats/volume-pass.md), or a
+// stick's bundle. Any node may open one. Being another kind of message, it can never reach a task.
 struct PassStream {
   std::variant<StreamInput, StreamOutput> message;
 

@@ -19,11 +19,13 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
     return member != nullptr ? &member->local_mirrors() : nullptr;
   };
   node_.member.connect_stream = [this](NodeId from, const wire::StreamTarget& target,
-                                       Done<os::FileHandle> done) {
+                                       Done<StreamRelay::Accepted> done) {
     if (const auto* order = std::get_if<UpgradeOrder>(&target))
-      return done(node_.upgrader.accept(*order));
+      return done(StreamRelay::reaching(node_.upgrader.accept(*order)));
     if (const auto* destination = std::get_if<wire::BackupDestination>(&target))
-      return done(backups_.accept(*destination));
+      return done(receivers_.backups.accept(*destination));
+    if (std::holds_alternative<wire::StickOffer>(target))
+      return done(receivers_.sticks.accept(from));
     remote_.connect(from, target, std::move(done));
   };
 }

@@ -16,6 +16,7 @@
 #include "services/daemon/host/docker_link.h"
 #include "services/daemon/metrics_server.h"
 #include "services/daemon/streams/remote_access.h"
+#include "services/daemon/upgrade/stick_server.h"
 #include "services/shared/http/server.h"
 
 namespace es::daemon {
@@ -50,7 +51,10 @@ class ApiServer {
   api::ReadOnlyApi read_only_api_{api_};
   api::ImagePinner pinner_{backends_, node_.log.with_component("images")};
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
-  BackupReceiver backups_{node_};
+  struct {
+    BackupReceiver backups;
+    StickServer sticks;
+  } receivers_{BackupReceiver(node_), StickServer(node_)};
   MetricsServer metrics_server_;
   std::unique_ptr<http::Server> server_;
   // Each has its own limit of connections, so that tasks cannot lock the operator out.

@@ -80,6 +80,8 @@ Status Daemon::open_services(std::string_view unlock_key) {
   api_.emplace(*resources_, *membership_);
   ES_CHECK(api_->open());
   background_.watchdog.emplace(loop, member_, *membership_, log.with_component("watchdog"));
+  background_.status_led.emplace(*resources_);
+  background_.network_keeper.emplace(loop, post_, log.with_component("host"));
   background_.enrollment.emplace(loop, settings_, member_, *membership_,
                                  log.with_component("enrollment"));
   background_.image_converter.emplace(

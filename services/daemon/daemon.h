@@ -10,6 +10,8 @@
 #include "services/daemon/api_server.h"
 #include "services/daemon/backup/backup_runner.h"
 #include "services/daemon/distribution/image_converter.h"
+#include "services/daemon/host/network_keeper.h"
+#include "services/daemon/host/status_led.h"
 #include "services/daemon/host/watchdog.h"
 #include "services/daemon/membership/enrollment.h"
 #include "services/daemon/membership/membership_steps.h"
@@ -68,6 +70,8 @@ class Daemon {
   // The work that no client waits for.
   struct {
     std::optional<Watchdog> watchdog;
+    std::optional<StatusLed> status_led;
+    std::optional<NetworkKeeper> network_keeper;
     std::optional<Enrollment> enrollment;
     std::optional<distribution::ImageConverter> image_converter;
   } background_;

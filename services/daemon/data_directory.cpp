@@ -174,7 +174,7 @@ void DataDirectory::set_aside_if_superseded(const std::string& record) const {
           bytes.ok())
         ES_CHECK(os::write_file_atomically(aside + name, *bytes, 0600));
     }
-    return syncfs(to.get()) == 0 ? Status() : os::os_error("cannot sync " + aside);
+    return os::sync_file_system(to.get()) ? Status() : os::os_error("cannot sync " + aside);
   };
   if (const Status copied = copy(); !copied.ok())
     return log_.error("cannot keep the state from before the restore", {{"error", copied.error()}});

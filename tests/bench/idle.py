@@ -97,7 +97,11 @@ def workers(lab):
     busy.es("load", "-i", lab.image())
     lab["m1"].es("service", "create", "--name", "fifty", "--replicas", "50", "--constraint", "node.hostname==w1",
                  *SLEEPER, timeout=120)
-    processor, sent, written = measure_costs({"w2": [lab["w2"].pid]}, 30)["w2"]
+    measure_costs({}, 90)  # The history has the command and the joins by then.
+    costs = measure_costs({"w2": [lab["w2"].pid], "steady": [lab[name].pid for name in (*MANAGERS, "w1")]}, 60)
+    processor, sent, written = costs["w2"]
+    row("disk, managers and a worker with steady tasks", costs["steady"][2], "B", 0)
+    row("PSS, leader of 50 tasks", pss_mib(lab.leader().pid), "MiB", digits=1)
     row("PSS, worker", pss_mib(lab["w2"].pid), "MiB", 5, digits=1)
     row("processor, worker", processor, "%", digits=3)
     row("sent, worker", sent, "B/s")
@@ -105,6 +109,19 @@ def workers(lab):
     shims = [pss_mib(pid) for pid in busy.shims()]
     row(f"PSS, worker with {len(shims)} tasks and their shims", pss_mib(busy.pid) + sum(shims), "MiB", 18, digits=1)
     row("PSS, one shim", sum(shims) / len(shims), "MiB", 0.2, digits=3)
+
+
+def history(lab):
+    """A write comes at most once a minute, so this measures two, and multiplies. The history is full by then."""
+    leader = lab.leader()
+    for number in range(110):
+        leader.es("config", "create", f"c{number}", "-", input="x")
+    measure_costs({}, 65)
+    written = 0
+    for number in range(2):
+        leader.es("config", "rm", f"c{number}")
+        written += measure_costs({"leader": [leader.pid]}, 65)["leader"][2]
+    row("disk, a day with 50 entries in the history", written * 25 / 1e6, "MB", 1, 2)
 
 
 def main():
@@ -117,6 +134,7 @@ def main():
         three_managers(lab, seconds)
         with_alerts(lab, hooks, seconds)
         workers(lab)
+        history(lab)
 
 
 main()

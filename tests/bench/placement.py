@@ -18,7 +18,8 @@ from report import row
 
 # The shares of the sites, in percent, at which something may go wrong.
 TARGETS = {"the first deploy": 2, "a large service is added": 10, "a database doubles its reservation": 5, "a board dies": 2,
-           "the board returns": 0, "an update": 0, "a restart": 0, "no reservations: data overfills a board": 10}
+           "the board returns": 0, "an update": 0, "a restart": 0, "no reservations: data overfills a board": 10,
+           "only peaks: a board dies": 2, "only peaks: a drain": 2, "only peaks: more replicas": 2}
 # What boards from a Zero 2 W to a Pi with 8 GB offer, in MiB, and how common each is.
 OFFERS = {348: 1, 776: 2, 1598: 2, 3518: 2, 7538: 1}
 RESERVATIONS = {16: 1, 32: 2, 64: 3, 128: 4, 256: 3, 512: 2, 768: 1, 1024: 2, 2048: 1}
@@ -103,6 +104,34 @@ def lacks_task(seen, services):
     return any(seen.get(slot, ("", ""))[1] != one.image() for one in services for slot in one.slots())
 
 
+def judge_peaks(prng, boards, services):
+    """The services reserve nothing, but have run before. An event has gone wrong if it overfills a board further, although the
+    solver finds room for the new tasks beside those that stay. With $NO_PEAKS, the cluster knows no peaks, as before it had them."""
+    unreserved = [dataclasses.replace(one, memory_mib=0, cpus=0) for one in services]
+    sizes = {one.name: one.memory_mib for one in services}
+    peaks = [] if os.environ.get("NO_PEAKS") else ["peaks " + " ".join(f"{name}={mib}MiB" for name, mib in sizes.items())]
+    gone = prng.choice(list(boards))
+    free = [one for one in unreserved if not one.has_data and not one.board]
+    scaled = [dataclasses.replace(one, replicas=one.replicas + 1) for one in prng.sample(free, min(3, len(free)))]
+    wrong = {}
+    for event, lines in {"a board dies": [f"down {gone}", "run 45s", "show-placement"],
+                         "a drain": [f"set {gone} availability=drain", "run 45s", "show-placement"],
+                         "more replicas": deploy(scaled)}.items():
+        before, after = play(boards, *deploy(unreserved), *peaks, *lines)
+        rooms = {name: offer for name, offer in boards.items() if name != gone or event == "more replicas"}
+        new, added = [], collections.Counter()
+        for slot, (board, _) in after.items():
+            one = next(one for one in services if slot.startswith(f"{one.name}."))
+            if board in rooms and before.get(slot, ("",))[0] == board:
+                rooms[board] = max(0, rooms[board] - one.memory_mib)
+            elif board in rooms:
+                new.append(Service(slot.replace(".", "_"), one.memory_mib, board=one.board))
+                added[board] += one.memory_mib
+        if new and is_feasible(rooms, new):
+            wrong[f"only peaks: {event}"] = any(added[name] > room for name, room in rooms.items())
+    return wrong
+
+
 def judge(seed):
     """Returns for each event that applies to the site whether it has gone wrong. Programs without data need 5 s to stop."""
     prng = random.Random(seed)
@@ -116,6 +145,7 @@ def judge(seed):
                                  f"up {dead}", "run 20s", "show-placement")
     wrong = {"the first deploy": lacks_task(first, services),
              "no reservations: data overfills a board": any(used[name] > offer for name, offer in boards.items())}
+    wrong |= judge_peaks(random.Random(f"{seed}/peaks"), boards, services)
     if wrong["the first deploy"]:
         return wrong
     tied = [dataclasses.replace(one, board=first[f"{one.name}.1"][0]) if one.has_data else one for one in services]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|placement|pull|releases|status|store|system|volumes [COUNT]
+# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|neighbours|network|per_byte|placement|pull|releases|status|store|system|volumes [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -25,6 +25,8 @@
 #              of SD cards, compared with rsync; outage of a move to it
 #   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
 #              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
+#   neighbours the share of its reservation that a task gets, which task a leak ends in COUNT drawn cases (default 60), and
+#              commits beside a writer, on a virtual board with 512 MB, compared with Docker; needs KVM
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for
@@ -38,8 +40,8 @@
 #              and with the binary in $ES_OTHER if it is set
 #   system     failed requests while a virtual Raspberry Pi takes one system and undoes three; takes over an hour
 #   volumes    processor time, freeze and memory of passes, backups and exports of COUNT files (default 200000), and of
-#              a second COUNT of MB in large files (default 1000), compared with rsync, restic and tar; 0 skips either;
-#              with `memory` after both, it measures only that
+#              a second COUNT of MB in large files (default 1000), compared with restic and rsync over ssh; 0 skips
+#              either; with `memory` after both, it measures only that, and with `text`, the files compress well
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -51,9 +53,9 @@ case ${1:-} in
     SCENARIO=${SCENARIO:-$root/build/dev/tests/scenario} exec "$here/placement.py" "${@:2}"
     ;;
   system) exec "$root/dev" qemu system ;;
-  card | channel | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store | volumes) ;;
+  card | channel | create | exec | failover | grow | idle | images | mirror | move | neighbours | network | per_byte | pull | releases | status | store | volumes) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, placement, pull, releases, status, store, system or volumes; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, neighbours, network, per_byte, placement, pull, releases, status, store, system or volumes; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
 [[ $1 != card ]] || command -v npm >/dev/null || "$root/dev" setup npm

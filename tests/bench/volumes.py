@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Measures passes, backups and exports of a volume with many files and of one with large files, beside rsync, restic and tar.
+"""Measures passes, backups and exports of a volume with many files and of one with large files, beside restic and rsync over ssh.
 
-A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. The peers have no network, and only
-restic encrypts. All caches are warm. With `memory` as the third argument, only the memory is measured, which needs less room.
+A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. restic and rsync over ssh encrypt, as we
+do, but have no network. All caches are warm. With `memory` as the third argument, only the memory is measured, which needs less room.
+With `text`, the files compress well.
 """
 import contextlib
 import glob
@@ -20,11 +21,13 @@ from lib.backup_disk import YEARLY, BackupDisk
 from lib.backups import key_flags
 from lib.card import mount_card
 from lib.lab import CACHE, Lab
+from lib.laptop import LOGIN_PROGRAMS, make_key
 from lib.photo_library import add_photos, make_pass
 from lib.programs import shell
 
 FILES, LARGE_MB = (int(one) for one in (sys.argv[1:3] + ["200000", "1000"][len(sys.argv) - 1:]))
 IS_ONLY_MEMORY = sys.argv[3:] == ["memory"]
+IS_COMPRESSIBLE = sys.argv[3:] in (["memory"], ["text"])
 TIMEOUT_S = 3600
 FILES_OF_VOLUME = "volumes/data/_data"
 TASK = "while usleep 20000; do [ -e /data/busy ] && read now idle </proc/uptime && echo $now >>/data/clock; done"
@@ -75,17 +78,38 @@ class Meter(threading.Thread):
         return processor_s(()) - before
 
 
-def compare_with_peers(lab: Lab, meter: Meter, back_up: Callable[[], None], title: str, targets: dict[str, float]) -> None:
+def ssh_to_itself(lab: Lab) -> str:
+    """Returns a program like ssh. Its sshd is a child of the same shell, so that its time counts, and it listens nowhere."""
+    key = f"{lab.directory}/ssh_key"
+    make_key(key)
+    sshd = (f"env LD_LIBRARY_PATH={LOGIN_PROGRAMS}/usr/lib/{os.uname().machine}-linux-gnu {LOGIN_PROGRAMS}/usr/sbin/sshd -i -f /dev/null "
+            f"-h {key} -o AuthorizedKeysFile={key}.pub -o StrictModes=no")
+    path = lab.write("ssh", f"""#!/bin/sh -e
+mkdir -p /run/sshd; cd $(mktemp -d -p {lab.directory}); mkfifo up down
+{sshd} <up >down &
+ssh -F /dev/null -i {key} -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=error \\
+    -o "ProxyCommand=sh -c 'cat <down & exec cat >up'" "$@"
+wait
+""")
+    os.chmod(path, 0o755)
+    return path
+
+
+def compare_with_peers(lab: Lab, meter: Meter, back_up: Callable[[], None], restore: Callable[[], None], title: str,
+                       targets: dict[str, float]) -> None:
     manager, owner, holder = lab["m1"], lab["w1"], lab["w2"]
     source, copy = f"{owner.data_dir}/{FILES_OF_VOLUME}", f"{owner.data_dir}/copy"
     seen = f"/proc/{owner.pid}/root{source}"
     restic = f"{CACHE}/restic/usr/bin/restic -q --no-cache -r {copy}"
-    rsync = f"{CACHE}/rsync/usr/bin/rsync -aH --delete {source}/ {copy}"
+    program = f"{CACHE}/rsync/usr/bin/rsync"
+    rsync = (f"{program} -aH --delete -e {ssh_to_itself(lab)} --rsync-path 'env LD_LIBRARY_PATH={PEER_ENVIRONMENT['LD_LIBRARY_PATH']} "
+             f"{program}' {source}/ localhost:{copy}")
 
-    def compare(name, work, script):
-        own_s, peer_s = meter.cost_s(work), meter.peer_s(owner, script)
+    def compare(name, work, script=None):
+        own_s = meter.cost_s(work)
         row(f"{title}: {name}", own_s, "s", digits=2)
-        row(f"  against {os.path.basename(script.split()[0])}", own_s / peer_s, "x", targets.get(name), 2)
+        if script:
+            row(f"  against {os.path.basename(script.split()[0])}", own_s / meter.peer_s(owner, script), "x", targets.get(name), 2)
 
     def to_nowhere(*words):
         subprocess.run([lab.binary, "--run-dir", manager.run_dir, *words], stdout=subprocess.DEVNULL, check=True)
@@ -94,10 +118,10 @@ def compare_with_peers(lab: Lab, meter: Meter, back_up: Callable[[], None], titl
     compare("first backup", back_up, f"{restic} init; {restic} backup {source}")
     add_photos(f"{seen}/new", 20, 900)
     compare("second backup", lambda: manager.es("backup", "run", timeout=TIMEOUT_S), f"{restic} backup {source}")
-    owner.machine.run("rm", "-r", copy, f"{source}/busy", timeout=TIMEOUT_S)
-    tar = f"tar -C {source} -c . | cat >/dev/null"
-    compare("export", lambda: to_nowhere("volume", "export", "data"), tar)
-    compare("cp", lambda: to_nowhere("cp", "app:/data", "-"), tar)
+    compare("restore", restore, f"{restic} restore latest --target {copy}.restored")
+    owner.machine.run("rm", "-r", copy, f"{copy}.restored", f"{source}/busy", timeout=TIMEOUT_S)
+    compare("export", lambda: to_nowhere("volume", "export", "data"))
+    compare("cp", lambda: to_nowhere("cp", "app:/data", "-"))
     compare("first pass", lambda: make_pass(manager, holder, "data", TIMEOUT_S), rsync)
     make_pass(manager, holder, "data")
     os.unlink(f"{seen}/clock")
@@ -121,7 +145,7 @@ def measure(title, count, size_bytes, targets):
                    "--mount", "source=data,target=/data", *shell(TASK))
         manager.es(*holder_state, "active")
         source = f"{owner.data_dir}/{FILES_OF_VOLUME}"
-        add_photos(f"/proc/{owner.pid}/root{source}", count, size_bytes, is_compressible=IS_ONLY_MEMORY)
+        add_photos(f"/proc/{owner.pid}/root{source}", count, size_bytes, is_compressible=IS_COMPRESSIBLE)
         owner.machine.run("sync", "-f", source)
         disk = BackupDisk(manager, 2 * room_mib)
         disk.mount()
@@ -131,19 +155,22 @@ def measure(title, count, size_bytes, targets):
             manager.es("backup", "schedule", *key_flags(lab), "--no-images", "--node", "m1", "--dir", disk.mount_point, YEARLY,
                        timeout=TIMEOUT_S)
 
+        def restore() -> None:
+            manager.es("volume", "restore", *key_flags(lab), disk.files("*.backup")[-1].name, "data", timeout=TIMEOUT_S)
+
         if IS_ONLY_MEMORY:
             owner.machine.run("mount", "-o", "remount,discard", owner.data_dir)  # The move then frees the room for the restore.
             back_up()
         else:
-            compare_with_peers(lab, meter, back_up, title, targets)
+            compare_with_peers(lab, meter, back_up, restore, title, targets)
         manager.es("volume", "move", "data", "w2", timeout=TIMEOUT_S)
-        manager.es("volume", "restore", *key_flags(lab), disk.files("*.backup")[-1].name, "data", timeout=TIMEOUT_S)
+        restore()
         row(f"{title}: memory, with a move and a restore", meter.peak_mib, "MiB", 64)
 
 
 begin("Large volumes")
 if FILES:
-    measure(f"{FILES:,} files", FILES, 900, {"first backup": 0.5, "second backup": 0.5, "export": 5, "cp": 3, "first pass": 1.3,
+    measure(f"{FILES:,} files", FILES, 900, {"first backup": 0.5, "second backup": 0.5, "first pass": 1.3,
                                              "pass while a task appends": 0.25})
 if LARGE_MB:
-    measure(f"{LARGE_MB:,} MB", LARGE_MB // 10, 10_000_000, {"first backup": 0.8, "second backup": 1, "first pass": 1.2})
+    measure(f"{LARGE_MB:,} MB", LARGE_MB // 10, 10_000_000, {"first backup": 0.5, "second backup": 1, "first pass": 0.45})

@@ -30,13 +30,14 @@ es_fuzz(constraint LIBS es_state)
 es_fuzz(task_settings SOURCES services/daemon/cdi/specification.cpp services/shared/yaml/yaml.cpp platform/linux/runtime/devices.cpp
         LIBS es_json es_linux_os tp_yaml)
 es_fuzz(schedule LIBS es_model)
+es_fuzz(volume_repair LIBS es_model)
 es_fuzz(pattern SOURCES services/daemon/api/pattern.cpp LIBS es_base)
 es_fuzz(http_request SOURCES services/shared/http/request_parser.cpp services/shared/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(http_response SOURCES services/shared/http/response_parser.cpp services/shared/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(discovery SOURCES platform/linux/transport/discovery_message.cpp LIBS es_wire es_linux_crypto)
 es_fuzz(tree_extractor LIBS es_linux_layers)
 es_fuzz(stream_relay SOURCES services/daemon/streams/stream_relay.cpp services/daemon/streams/relayed_socket.cpp
-        LIBS es_driver es_linux_loop es_linux_crypto)
+        LIBS es_driver es_linux_loop es_linux_crypto es_linux_transport)
 es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body

@@ -30,7 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   };
   auto relay = std::make_unique<daemon::StreamRelay>(daemon::StreamRelay::Ports{
       loop, kSelf, send, [](NodeId) { return false; },
-      [&](NodeId, const wire::StreamTarget&, Done<os::FileHandle> done) { done(open_socket()); }});
+      [&](NodeId, const wire::StreamTarget&, Done<daemon::StreamRelay::Accepted> done) {
+        done(daemon::StreamRelay::reaching(open_socket()));
+      }});
   relay->open(kPeer, wire::NodeAccess{},
               [&](const Status& answer) { return answer.ok() ? open_socket() : os::FileHandle(); });
   for (int i = 0; i < 64 && !input.done(); ++i) {
@@ -41,7 +43,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
                                       has(1),
                                       has(2),
                                       {},
-                                      input.number()};
+                                      input.number(),
+                                      false,
+                                      false,
+                                      input.number(),
+                                      bits % 7 == 0};
     if (has(3))
       relay->receive(kPeer, wire::StreamOutput{own_stream, segment});
     else

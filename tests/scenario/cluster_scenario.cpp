@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "core/base/text.h"
+#include "core/orchestrator/peaks.h"
 #include "tests/scenario/cluster_spec.h"
 #include "tests/scenario/cluster_values.h"
 
@@ -93,6 +94,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"run", &ClusterScenario::run_time},
       Handler{"mark", &ClusterScenario::mark},
       Handler{"show-placement", &ClusterScenario::show_placement},
+      Handler{"peaks", &ClusterScenario::record_peaks},
       Handler{"expect", &ClusterScenario::expect},
       Handler{"expect-sound", &ClusterScenario::expect_sound},
   };
@@ -469,6 +471,21 @@ Status ClusterScenario::show_placement(Line& line) {
   }
   std::puts(text.c_str());
   return {};
+}
+
+Status ClusterScenario::record_peaks(Line& line) {
+  ES_TRY(const state::Tables* const tables, world_.tables());
+  orchestrator::RecordPeaks command;
+  for (const auto& [id, service] : tables->rows<Service>()) {
+    ES_TRY(const auto size, line.option(service->spec.name));
+    if (!size) continue;
+    ES_TRY(const int64_t bytes, parse_size(*size));
+    command.peaks.push_back({id, bytes, 0, orchestrator::build_of(*service->spec.task)});
+  }
+  ES_CHECK(line.finish());
+  return check_outcome(false, world_.command([&]() -> Result<orchestrator::Command> {
+    return orchestrator::Command(command);
+  }));
 }
 
 Status ClusterScenario::mark(Line& line) {

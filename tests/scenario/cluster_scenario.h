@@ -89,6 +89,7 @@ class ClusterScenario {
   Status run_time(Line& line);
   Status mark(Line& line);
   Status show_placement(Line& line);
+  Status record_peaks(Line& line);
 
   Status expect(Line& line);
   Status expect_sound(Line& line);

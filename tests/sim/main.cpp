@@ -1,7 +1,7 @@
 // simulate: runs simulated clusters, one seed after the other.
 //
 //     simulate [--seeds N] [--from S] [--seed S] [--twice K] [--jobs J] [--trace [LINES]] [--hash]
-//              [--no-shrink] [--stacks|--placement|--channels|--restores]
+//              [--no-shrink] [--stacks|--placement|--channels|--successions|--restores]
 //     simulate --raft [--seeds N] [--from S] [--seed S]
 //     simulate --speed
 //     simulate --nodes N
@@ -12,7 +12,8 @@
 // runs Raft alone (tests/sim/raft_run.h), with more faults and many more seeds a second.
 // With --stacks, each seed has the releases of a drawn stack, and no other clients. With
 // --placement, it has unequal boards, and a stack that hardly fits. With --channels, a small site gets
-// the bundles of a publisher. --restores runs only the seeds that end with the restore of a backup.
+// the bundles of a publisher. With --successions, boards die, get spares, and return. --restores runs
+// only the seeds that end with the restore of a backup.
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -85,8 +86,8 @@ bool parse(int argc, char** argv, Arguments& out) {
       out.only_restores = true;
       continue;
     }
-    if (option == "--channels") {
-      out.load = es::sim::Load::kChannel;
+    if (option == "--channels" || option == "--successions") {
+      out.load = option == "--channels" ? es::sim::Load::kChannel : es::sim::Load::kSuccession;
       continue;
     }
     if (option == "--hash" || option == "--no-shrink") {

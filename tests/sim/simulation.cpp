@@ -15,6 +15,7 @@
 #include "tests/sim/image_workload.h"
 #include "tests/sim/placement_workload.h"
 #include "tests/sim/release_workload.h"
+#include "tests/sim/succession_workload.h"
 #include "tests/sim/way_back.h"
 #include "tests/sim/workload.h"
 
@@ -26,6 +27,8 @@ namespace {
 constexpr Duration kFaultPhaseDuration = seconds(35);
 // With a channel, this is a day and a half of the timer, and enough for a release to go back twice.
 constexpr Duration kChannelFaultPhaseDuration = minutes(25);
+// This is several times the delay of a succession.
+constexpr Duration kSuccessionFaultPhaseDuration = minutes(3);
 // After the faults. Must exceed the longest wait in the product that a run can meet, such as
 // orchestrator::kOldTaskTimeout.
 constexpr Duration kConvergenceTimeout = minutes(3);
@@ -46,6 +49,12 @@ bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
 // All managers are lost at the end of the run, and a backup from the fault phase is restored.
 bool loses_managers(uint64_t seed) { return seed == next_restore_seed(seed); }
+
+// Nobody attends these sites, so their faults lose no data.
+bool is_unattended(Load load) { return load == Load::kChannel || load == Load::kSuccession; }
+Duration unattended_duration(Load load) {
+  return load == Load::kChannel ? kChannelFaultPhaseDuration : kSuccessionFaultPhaseDuration;
+}
 
 class Simulation {
  public:
@@ -68,7 +77,8 @@ class Simulation {
   void form_cluster();
   std::vector<Fault> select_faults();
   void run_faults();
-  SimulationResult run_channel();
+  template <class Clients>
+  SimulationResult run_unattended(Clients& clients);
   void stop_background_faults();
   void power_cycle_one();
   void start_upgrade();
@@ -91,6 +101,7 @@ class Simulation {
   ReleaseWorkload releases_{cluster_, plan_.seed ^ 0x4e1e};
   PlacementWorkload placement_{cluster_, plan_.seed ^ 0x91ac};
   std::unique_ptr<ChannelWorkload> channel_;
+  SuccessionWorkload successions_{cluster_, plan_.seed ^ 0x5a7e};
   Duration load_time_;
   Prng operator_prng_{plan_.seed ^ 0x0be7};  // draws the upgrades, backups and disasters
   std::optional<Backup> backup_;
@@ -115,6 +126,7 @@ ClusterOptions Simulation::options_of(const SimulationPlan& plan) {
   }
   if (prng.chance(1, 4)) options.max_store_queue = 1 + prng.below(6);
   if (is_quiet(seed)) options.network = {};
+  if (plan.load == Load::kSuccession) options.labels = SuccessionWorkload::cluster_labels(seed);
   if (seed % 4 == 3 && plan.load != Load::kChannel)
     options.labels[kFloatingAddressLabel] = "10.77.200.1/16";
   options.sync_time = microseconds(static_cast<int64_t>(200 + prng.below(8'000)));
@@ -168,8 +180,8 @@ std::vector<Fault> Simulation::select_faults() {
   const uint64_t count =
       is_quiet(plan_.seed) || plan_.load != Load::kMixed ? 3 + prng.below(6) : 6 + prng.below(16);
   const std::vector<Fault> all =
-      plan_.load == Load::kChannel
-          ? draw_transient_faults(prng, cluster_.size(), kChannelFaultPhaseDuration, 4 * count)
+      is_unattended(plan_.load)
+          ? draw_transient_faults(prng, cluster_.size(), unattended_duration(plan_.load), 4 * count)
           : draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
                         !workload_options_of(plan_.seed).changes_roles);
   std::vector<Fault> kept;
@@ -207,20 +219,19 @@ void Simulation::run_faults() {
   faults_->end();
 }
 
-SimulationResult Simulation::run_channel() {
-  cluster_.world().script.by_image.clear();  // The other drawn stack has images of the same names.
-  channel_ = std::make_unique<ChannelWorkload>(cluster_, plan_.seed ^ 0xc4a2);
+template <class Clients>
+SimulationResult Simulation::run_unattended(Clients& clients) {
   faults_ = std::make_unique<FaultInjector>(cluster_, select_faults());
   faults_->begin();
-  load_time_ = plan_.load_time.value_or(kChannelFaultPhaseDuration);
+  load_time_ = plan_.load_time.value_or(unattended_duration(plan_.load));
   for (Duration time; time < load_time_ && cluster_.violation().empty(); time = time + seconds(1)) {
     cluster_.run(seconds(1));
     cluster_.readmit();
-    channel_->step();
+    clients.step();
   }
   faults_->end();
   stop_background_faults();
-  return result(channel_->finish());
+  return result(clients.finish());
 }
 
 // The cluster may refuse the command, for example while too few managers are ready.
@@ -452,7 +463,16 @@ SimulationResult Simulation::run() {
   cluster_.world().script.by_image["once"] = once;
   form_cluster();
   cluster_.run(seconds(8));
-  if (plan_.load == Load::kChannel) return run_channel();
+  if (plan_.load == Load::kChannel) {
+    cluster_.world()
+        .script.by_image.clear();  // The other drawn stack has images of the same names.
+    channel_ = std::make_unique<ChannelWorkload>(cluster_, plan_.seed ^ 0xc4a2);
+    return run_unattended(*channel_);
+  }
+  if (plan_.load == Load::kSuccession) {
+    successions_.start();
+    return run_unattended(successions_);
+  }
   if (runs_releases(plan_)) releases_.start();
   if (plan_.load == Load::kPlacement) placement_.start();
   run_faults();

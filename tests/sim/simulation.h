@@ -13,10 +13,11 @@
 namespace es::sim {
 
 enum class Load : uint8_t {
-  kMixed,      // Clients change everything.
-  kStack,      // A small cluster has only the releases of a drawn stack.
-  kPlacement,  // Unequal boards have only a stack that hardly fits.
-  kChannel,    // A small site gets everything in bundles, by its timers.
+  kMixed,       // Clients change everything.
+  kStack,       // A small cluster has only the releases of a drawn stack.
+  kPlacement,   // Unequal boards have only a stack that hardly fits.
+  kChannel,     // A small site gets everything in bundles, by its timers.
+  kSuccession,  // Boards die, get spares, and return.
 };
 
 // Selects the parts of a seed's run to execute.

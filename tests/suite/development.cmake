@@ -55,6 +55,7 @@ es_test(sim.random.cluster ${simulation} ${dev} sim --random --seeds 100 --jobs 
 es_test(sim.random.stacks ${simulation} ${dev} sim --random --stacks --seeds 100 --jobs 1)
 es_test(sim.random.placement ${simulation} ${dev} sim --random --placement --seeds 40 --jobs 1)
 es_test(sim.random.channels ${simulation} ${dev} sim --random --channels --seeds 100 --jobs 1)
+es_test(sim.random.successions ${simulation} ${dev} sim --random --successions --seeds 100 --jobs 1)
 es_test(sim.random.raft ${simulation} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulation} ${programs}/simulate --nodes 300)
 es_test(mutants.apply COMMAND ${dev} mutants --apply-only)

@@ -83,6 +83,13 @@ def marked(result):
     return set(re.findall(r"^!(\S+)", result.stdout, flags=re.M))
 
 
+@pytest.mark.parametrize("version, status", [("1.28-7", 0), ("99.1-1", 1)])
+def test_crun_of_sid_must_be_assessed(debian, version, status):
+    debian.sources["sid"].append(("crun", version))
+    result = debian.audit()
+    assert (result.returncode, "assess its fixes" in result.stdout) == (status, bool(status)), result.stdout
+
+
 def test_passes_if_nothing_is_newer(debian):
     debian.sources["sid"].append(("openssl", "4.0-1"))  # we do not take it from there
     debian.sources["stable"].append(("openssl", "4.0-1\nExtra-Source-Only: yes"))

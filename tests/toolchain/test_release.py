@@ -158,7 +158,7 @@ def test_programs_run_and_match_their_symbols_and_package(release, scratch, arch
         with tarfile.open(release / archive) as file:
             file.extractall(scratch)
     directory = scratch / name
-    assert run(*EMULATORS[architecture], directory / "edgeswarm", "--version") == f"edgeswarm {VERSION}\n"
+    assert run(*EMULATORS[architecture], directory / "edgeswarm", "--version").startswith(f"edgeswarm {VERSION} (GCC 16.")
     assert "Build ID" in run("readelf", "--notes", directory / "edgeswarm")
     build_ids = {run("readelf", "--notes", directory / file).split("Build ID:")[1].split()[0] for file in ("edgeswarm", "edgeswarm.debug")}
     assert len(build_ids) == 1
@@ -194,7 +194,7 @@ def test_image_has_a_kernel_the_product_and_the_listed_packages(release, scratch
     program, listing = "usr/bin/edgeswarm", "usr/share/doc/edgeswarm/debian-packages"
     run("debugfs", "-R", "dump root.squashfs squashfs", system, cwd=scratch)
     run("unsquashfs", "-dest", scratch / "root", scratch / "squashfs", program, "usr/share/doc")
-    assert run(*EMULATORS[architecture], scratch / "root" / program, "--version") == f"edgeswarm {VERSION}\n"
+    assert run(*EMULATORS[architecture], scratch / "root" / program, "--version").startswith(f"edgeswarm {VERSION} (GCC 16.")
     packages = {line.split()[0] for line in (scratch / "root" / listing).read_text().splitlines()}
     assert "systemd" in packages
     assert [name for name in (*packages, "edgeswarm") if not (scratch / "root/usr/share/doc" / name / "copyright").is_file()] == []
@@ -224,7 +224,7 @@ def test_the_command_in_the_notes_installs_the_client(release, scratch):
     notes = (release / "NOTES.md").read_text()
     assert "The news." in notes and "The past." not in notes
     run("env", "-i", "PATH=/usr/bin", f"HOME={scratch}", "sh", "-c", re.search(r"curl .*", notes)[0])
-    assert run(scratch / ".local/bin/edgeswarm", "--version") == f"edgeswarm {VERSION}\n"
+    assert run(scratch / ".local/bin/edgeswarm", "--version").startswith(f"edgeswarm {VERSION} (")
 
 
 @pytest.mark.parametrize("source", ["glibc", "libseccomp", "libcap2"])
@@ -245,7 +245,7 @@ def test_source_archive_builds_without_a_network(release, sources, scratch, arch
         pytest.skip("cannot create a network namespace")
     run(*offline, "env", f"EDGESWARM_CACHE={scratch}", "CCACHE_DISABLE=1", sources / "dev", "package", "--arch", architecture)
     build = sources / "build" / PRESETS[architecture]
-    assert run(*EMULATORS[architecture], build / "edgeswarm", "--version") == f"edgeswarm {VERSION}\n"
+    assert run(*EMULATORS[architecture], build / "edgeswarm", "--version").startswith(f"edgeswarm {VERSION} (GCC 16.")
     assert "/usr/lib/edgeswarm/crun\n" in run("dpkg-deb", "--contents", sources / f"build/packages/edgeswarm_{architecture}.deb")
     commit_time = re.search(rb"edgeswarm commit time: \d[^\0]+", file_in(release, architecture, "edgeswarm"))[0]
     assert commit_time in (build / "edgeswarm").read_bytes()

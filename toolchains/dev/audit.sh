@@ -7,7 +7,8 @@
 #
 # The exit status is 1 if stable or stable-security has a newer version, if sid has a newer version of what we take from sid, or
 # if these suites no longer have the package. It is also 1 if the support of a package is about to end (toolchains/support.list),
-# or if the table of time zones is not from the pinned tzdata. It is 2 if an index cannot be fetched.
+# if the table of time zones is not from the pinned tzdata, or if sid has a crun that nobody has assessed.
+# It is 2 if an index cannot be fetched.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/components.bash
 case ${1:-} in
@@ -16,6 +17,8 @@ case ${1:-} in
   *) die "invalid arguments '$*'; audit takes none" ;;
 esac
 
+# toolchains/README.md says for each security fix up to this version whether the pinned crun needs it.
+assessed_crun=1.28
 # Not code names: after Debian's next release, the audit must ask for a move to it.
 suites=(stable stable-security sid)
 declare -A newest # "SUITE SOURCE-PACKAGE" -> version
@@ -87,6 +90,7 @@ remedy_for() { # origin
   case $1 in
     pin) say 'Update toolchains/third_party.list, as toolchains/README.md describes:' ;;
     support) say 'Move to a version that is supported, and update toolchains/support.list:' ;;
+    crun) say 'Ship that version, or assess its fixes in toolchains/README.md and raise assessed_crun:' ;;
     data) say 'Run toolchains/time_zone_names.py >core/model/time_zone_names.h:' ;;
     compiler) say 'Take GCC from an up-to-date Debian stable (toolchains/dev/compilers.bash):' ;;
     image)
@@ -153,6 +157,8 @@ for name in $(printf '%s\n' "${!support_ends[@]}" | sort); do
   say "End of support for $name: $end"
   [[ $end != unknown && $end > $(date -d "${ES_AUDIT_DATE:-now} + 60 days" +%F) ]] || outdated[support]+="  $name: $end"$'\n'
 done
+sid_crun=${newest[sid crun]:-0}
+! is_newer "${sid_crun%-*}" "$assessed_crun" || outdated[crun]="  crun: sid has $sid_crun"$'\n'
 zones=$(awk '$1 == "tzdata" && $4 == "pin" { sub(/-.*/, "", $2); print $2 }' <<<"$components")
 grep -q "database $zones," core/model/time_zone_names.h || outdated[data]="  the table is not from $zones"$'\n'
 

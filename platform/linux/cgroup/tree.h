@@ -3,6 +3,7 @@
 // task. The tree creates their parent, weighs them, and kills and removes them. Containers that a
 // daemon below feature level 14 has started may be in /edgeswarm/unreserved, where it finds them, too.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -32,6 +33,13 @@ struct Usage {
   Counters memory_stat;          // the names differ between v1 and v2
   int64_t pids = 0;
   int64_t max_pids = 0;
+
+  // This is without inactive files, as in `docker stats`.
+  int64_t working_set_bytes() const {
+    const auto inactive = memory_stat.find("inactive_file");
+    return std::max<int64_t>(memory_bytes - (inactive == memory_stat.end() ? 0 : inactive->second),
+                             0);
+  }
 };
 
 // The memory of a cgroup and those below it. 0: unknown.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
+#include "core/base/unset_bytes.h"
 #include "platform/linux/crypto/mbedtls.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/secret.h"
@@ -83,7 +84,7 @@ std::string Aead::seal(std::string_view plain, std::string_view associated) cons
 
 std::string Aead::seal_with(const Nonce& nonce, std::string_view plain,
                             std::string_view associated) const {
-  std::string sealed(plain.size() + kSealOverhead, '\0');
+  std::string sealed = unset_bytes(plain.size() + kSealOverhead);
   std::copy(nonce.begin(), nonce.end(), sealed.begin());
   const PsaGuard psa;
   size_t size = 0;
@@ -96,12 +97,19 @@ std::string Aead::seal_with(const Nonce& nonce, std::string_view plain,
 
 Result<std::string> Aead::open(std::string_view sealed, std::string_view associated) const {
   if (sealed.size() < kSealOverhead) return corrupt("a sealed message is too short");
-  const std::string_view text_and_tag = sealed.substr(kNonceSize);
-  std::string plain(sealed.size() - kSealOverhead, '\0');
+  Nonce nonce;
+  std::copy_n(sealed.begin(), nonce.size(), nonce.begin());
+  return open_with(nonce, sealed.substr(kNonceSize), associated);
+}
+
+Result<std::string> Aead::open_with(const Nonce& nonce, std::string_view text_and_tag,
+                                    std::string_view associated) const {
+  ES_ASSERT(text_and_tag.size() >= kTagSize);
+  std::string plain = unset_bytes(text_and_tag.size() - kTagSize);
   const PsaGuard psa;
   size_t size = 0;
   const psa_status_t status =
-      psa_aead_decrypt(state_->key, state_->algorithm, data_of(sealed), kNonceSize,
+      psa_aead_decrypt(state_->key, state_->algorithm, nonce.data(), nonce.size(),
                        data_of(associated), associated.size(), data_of(text_and_tag),
                        text_and_tag.size(), out(plain.data()), plain.size(), &size);
   if (status == PSA_ERROR_INVALID_SIGNATURE)

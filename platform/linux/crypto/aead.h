@@ -48,6 +48,9 @@ class Aead {
   // Errors: kCorrupt (other key, other associated data, or the message was changed). Returns no
   // plaintext in this case.
   Result<std::string> open(std::string_view sealed, std::string_view associated) const;
+  // Like open(), for a caller that knows the nonce. Pre: there is a tag.
+  Result<std::string> open_with(const Nonce& nonce, std::string_view text_and_tag,
+                                std::string_view associated) const;
 
   // Returns the key of `other`, sealed with this one and kWrappedKeyPurpose. Pre: same cipher.
   std::string wrap(const Aead& other) const;

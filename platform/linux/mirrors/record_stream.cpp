@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
+#include "core/base/unset_bytes.h"
 #include "core/wire/codec.h"
 
 namespace es::mirrors {
@@ -23,13 +24,16 @@ RecordStream::RecordStream(int descriptor, const os::Cancellation& cancellation)
     : socket_(descriptor, kSilenceTimeout, &cancellation) {}
 
 Status RecordStream::send(const Record& record) {
-  append_frame(record, output_);
-  return output_.size() < kStreamBufferBytes ? Status() : flush();
+  const std::string encoded = wire::encode(record);
+  append_big_endian(encoded.size(), kLengthBytes, output_);
+  if (output_.size() + encoded.size() >= kStreamBufferBytes) return flush_with(encoded);
+  output_ += encoded;
+  return {};
 }
 
-Status RecordStream::flush() {
-  Status written = socket_.write(output_);
-  if (written.ok()) sent_bytes_ += output_.size();
+Status RecordStream::flush_with(std::string_view more) {
+  Status written = socket_.write_framed(output_, more, {});
+  if (written.ok()) sent_bytes_ += output_.size() + more.size();
   output_.clear();
   return written;
 }
@@ -39,7 +43,7 @@ Result<bool> RecordStream::fill(size_t size) {
   while (input_.size() - consumed_bytes_ < size) {
     input_.erase(0, std::exchange(consumed_bytes_, 0));
     const size_t before = input_.size();
-    input_.resize(before + kStreamBufferBytes);
+    resize_unset(input_, before + kStreamBufferBytes);
     const Result<size_t> added = socket_.read_some({&input_[before], kStreamBufferBytes});
     input_.resize(before + (added.ok() ? *added : 0));
     if (!added.ok()) return added.error();

@@ -17,13 +17,14 @@ class RecordStream {
 
   // May keep the record in a buffer until flush() or receive().
   Status send(const Record& record);
-  Status flush();
+  Status flush() { return flush_with({}); }
   // Returns a record without a kind at the end. Errors: also kCorrupt and kLimit.
   Result<Record> receive();
 
   uint64_t sent_bytes() const { return sent_bytes_; }
 
  private:
+  Status flush_with(std::string_view more);
   Result<bool> fill(size_t size);
 
   const os::BlockingSocket socket_;

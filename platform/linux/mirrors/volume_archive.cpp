@@ -9,6 +9,7 @@
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/tree_writer.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/volumes/volume_merge.h"
@@ -119,7 +120,8 @@ Status unpack_with(layers::ByteSource& archive, const layers::RootedDir& root,
   layers::Decompressor plain(archive);
   ES_CHECK(read_changes(plain, &root, apply));
   ES_CHECK(layers::skip_all(plain));
-  return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
+  return os::sync_file_system(root.descriptor()) ? Status()
+                                                 : os::os_error("cannot sync the volume");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 #include "platform/linux/os/os_error.h"
@@ -54,13 +55,28 @@ Result<size_t> BlockingSocket::write_some(std::string_view bytes) const {
   return unavailable("the connection was lost");
 }
 
-Status BlockingSocket::write(std::string_view bytes) const {
-  while (!bytes.empty()) {
-    ES_CHECK(wait(POLLOUT));
-    ES_TRY(const size_t size, write_some(bytes));
-    bytes.remove_prefix(size);
+Status BlockingSocket::write_framed(std::string_view head, std::string_view bytes,
+                                    std::string_view tail) const {
+  for (std::array parts{head, bytes, tail};;) {
+    if (cancellation_ != nullptr) ES_CHECK(cancellation_->check());
+    std::array<iovec, 3> vectors;
+    for (size_t i = 0; i < parts.size(); ++i)
+      vectors[i] = {const_cast<char*>(parts[i].data()), parts[i].size()};
+    if (std::ranges::all_of(parts, &std::string_view::empty)) return {};
+    msghdr message{};
+    message.msg_iov = vectors.data();
+    message.msg_iovlen = vectors.size();
+    const ssize_t sent = sendmsg(descriptor_, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent < 0 && errno != EAGAIN && errno != EINTR)
+      return unavailable("the connection was lost");
+    if (sent < 0) ES_CHECK(wait(POLLOUT));
+    auto rest_bytes = static_cast<size_t>(std::max<ssize_t>(sent, 0));
+    for (std::string_view& part : parts) {
+      const size_t taken = std::min(rest_bytes, part.size());
+      part.remove_prefix(taken);
+      rest_bytes -= taken;
+    }
   }
-  return {};
 }
 
 }  // namespace es::os

@@ -21,7 +21,9 @@ class BlockingSocket {
 
   // Reads at least one byte, or returns 0 at the end. The descriptor may also be that of a file.
   Result<size_t> read_some(std::span<char> buffer) const;
-  Status write(std::string_view bytes) const;
+  Status write(std::string_view bytes) const { return write_framed({}, bytes, {}); }
+  // Writes the three without copying them.
+  Status write_framed(std::string_view head, std::string_view bytes, std::string_view tail) const;
   // Writes what fits without a wait, and returns how many bytes that was.
   Result<size_t> write_some(std::string_view bytes) const;
 

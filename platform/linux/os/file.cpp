@@ -12,6 +12,7 @@
 
 #include <fnmatch.h>
 #include "core/base/text.h"
+#include "core/base/unset_bytes.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::os {
@@ -42,11 +43,11 @@ Result<FileHandle> open_file(const std::string& path, int flags) {
 }
 
 Result<std::string> read_rest(int file, const std::string& name, size_t max_bytes) {
-  std::string bytes(std::min(first_read_size(file), max_bytes), '\0');
+  std::string bytes = unset_bytes(std::min(first_read_size(file), max_bytes));
   size_t size = 0;
   while (size < max_bytes) {
     if (size == bytes.size())
-      bytes.resize(std::min(size + std::max(size, kReadChunkBytes), max_bytes));
+      resize_unset(bytes, std::min(size + std::max(size, kReadChunkBytes), max_bytes));
     const ssize_t got = read(file, bytes.data() + size, bytes.size() - size);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return os_error("cannot read " + name);

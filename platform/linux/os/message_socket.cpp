@@ -1,6 +1,7 @@
 #include "platform/linux/os/message_socket.h"
 
 #include "core/base/big_endian.h"
+#include "core/base/unset_bytes.h"
 
 namespace es::os {
 
@@ -17,7 +18,7 @@ Status MessageSocket::write(char type, std::string_view content) const {
   ES_ASSERT(content.size() <= kMaxSocketMessageBytes);
   std::string bytes(1, type);
   append_big_endian(content.size(), kMessageLengthBytes, bytes);
-  return socket_.write(bytes.append(content));
+  return socket_.write_framed(bytes, content, {});
 }
 
 Status MessageSocket::send(std::string_view message) const {
@@ -33,7 +34,7 @@ void MessageSocket::send_error(const Error& error) const {
 }
 
 Result<std::string> MessageSocket::read(size_t size_bytes) const {
-  std::string bytes(size_bytes, '\0');
+  std::string bytes = unset_bytes(size_bytes);
   for (std::span<char> rest(bytes); !rest.empty();) {
     ES_TRY(const size_t size, socket_.read_some(rest));
     if (size == 0) return unavailable("the connection was lost");

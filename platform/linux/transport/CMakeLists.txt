@@ -1,1 +1,1 @@
-es_module(linux_transport DEPS base model wire linux_crypto linux_loop LIBS tp_uv tp_mbedtls)
+es_module(linux_transport DEPS base model wire linux_crypto linux_loop linux_os LIBS tp_uv tp_mbedtls)

@@ -25,9 +25,12 @@ constexpr uint32_t kProtocolVersion = 1;
 struct Hello {
   uint32_t version = kProtocolVersion;
   Channel channel = Channel::kControl;  // chosen by the side that dials
+  // If it is not 0, no frames follow, because this is the DirectConnection of a stream.
+  uint64_t ticket = 0;
 
   static constexpr auto kFields =
-      field_list(field(1, "Version", &Hello::version), field(2, "Channel", &Hello::channel));
+      field_list(field(1, "Version", &Hello::version), field(2, "Channel", &Hello::channel),
+                 field(3, "Ticket", &Hello::ticket));
   bool operator==(const Hello&) const = default;
 };
 

@@ -27,7 +27,8 @@ PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logge
           {.on_open = [this](const Opened& opened) { on_open(opened); },
            .on_message = [this](ConnectionId id,
                                 std::string_view payload) { on_message(id, payload); },
-           .on_closed = [this](ConnectionId id, const Closed& closed) { on_closed(id, closed); }},
+           .on_closed = [this](ConnectionId id, const Closed& closed) { on_closed(id, closed); },
+           .on_direct = callbacks_.on_direct},
           std::move(log)) {}
 
 Status PeerLinks::set_identity(const crypto::NodeIdentity& identity) {
@@ -124,6 +125,16 @@ void PeerLinks::dial_unknown(const SocketAddress& address) {
   unknown_dials_.emplace(
       transport_.dial(address, {.channel = Channel::kControl, .segment_size = SegmentSize::kSmall}),
       address);
+}
+
+void PeerLinks::dial_direct(NodeId node, uint64_t ticket) {
+  const auto link = links_.find({node, Channel::kBulk});
+  if (link == links_.end() || link->second.open.empty() || link->second.address.empty()) return;
+  const SegmentSize size =
+      small_segments_until_.contains(node) ? SegmentSize::kSmall : SegmentSize::kPathMtu;
+  transport_.dial(
+      link->second.address,
+      {.channel = Channel::kBulk, .node = node, .segment_size = size, .ticket = ticket});
 }
 
 // Returns the newest connection that the node with the lower id dialed, or else the newest of the

@@ -52,6 +52,8 @@ class PeerLinks {
         on_unauthenticated;
     // Follows on_down if the node accepts connections, but not even small segments pass.
     std::function<void(NodeId)> on_stalled = {};
+    // This node or a member has dialed with a ticket, which nobody has checked yet.
+    std::function<void(DirectConnection)> on_direct = {};
   };
 
   PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log);
@@ -88,6 +90,9 @@ class PeerLinks {
   void dial_unknown(const SocketAddress& address);
   // Must stay below TlsTransport::Limits::max_outbound_handshakes, so that other dials still work.
   static constexpr size_t kMaxUnknownDials = 16;
+
+  // Dials the address of the node's bulk link, and calls on_direct if that succeeds.
+  void dial_direct(NodeId node, uint64_t ticket);
 
   // Stops listening and closes all connections.
   void close();

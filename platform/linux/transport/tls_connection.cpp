@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <fcntl.h>
 #include <algorithm>
 #include <array>
 
@@ -58,11 +59,11 @@ TlsConnection::TlsConnection(loop::Loop& loop, TlsSession session, TlsSession::S
   deadline_.after(limits.handshake_timeout);
 }
 
-void TlsConnection::dial(const SocketAddress& address, Channel channel, SegmentSize segment_size) {
+void TlsConnection::dial(const SocketAddress& address, Hello hello, SegmentSize segment_size) {
   ES_ASSERT(state_ == State::kNew);
   state_ = State::kConnecting;
   address_ = address;
-  channel_ = channel;
+  hello_ = hello;
   const auto native = to_native(address);
   if (!native.ok()) return fail(CloseKind::kUnreachable, native.error().message);
   if (segment_size == SegmentSize::kSmall) use_small_segments(tcp_, native->ss_family);
@@ -88,7 +89,7 @@ void TlsConnection::start() {
   last_received_ = loop_.now();
   uv_tcp_nodelay(tcp_.get(), 1);
   uv_tcp_keepalive(tcp_.get(), 1, kKeepAliveSeconds);
-  set_user_timeout(tcp_, user_timeout(channel_) + extra_timeout_);
+  set_user_timeout(tcp_, user_timeout(channel()) + extra_timeout_);
   const int code = loop::start_reading<&TlsConnection::on_read>(tcp_);
   if (code != 0) return fail(CloseKind::kLost, uv_strerror(code));
   handshake();
@@ -121,7 +122,7 @@ void TlsConnection::handshake() {
 // A TLS 1.3 client completes the handshake before the server has checked its certificate. The
 // server's Hello proves that the server accepted it.
 void TlsConnection::send_hello() {
-  const std::string hello = wire::encode(Hello{.channel = channel_});
+  const std::string hello = wire::encode(hello_);
   const auto header = frame_header(FrameKind::kHello, hello.size());
   const Status written = session_.write(std::string(header.begin(), header.end()) + hello);
   if (!written.ok()) fail(CloseKind::kLost, written.error().message);
@@ -166,8 +167,8 @@ void TlsConnection::on_hello(std::string_view payload) {
   state_ = State::kOpen;
   deadline_.cancel();
   if (side_ == TlsSession::Side::kServer) {
-    channel_ = hello->channel;
-    set_user_timeout(tcp_, user_timeout(channel_) + extra_timeout_);
+    hello_ = {.channel = hello->channel, .ticket = session_.peer() ? hello->ticket : 0};
+    set_user_timeout(tcp_, user_timeout(channel()) + extra_timeout_);
     if (!session_.peer()) deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
   }
   listener_.on_open();
@@ -176,7 +177,7 @@ void TlsConnection::on_hello(std::string_view payload) {
 void TlsConnection::set_extra_timeout(Duration extra) {
   extra_timeout_ = extra;
   if (state_ == State::kConnecting) deadline_.after(limits_.handshake_timeout + extra);
-  if (state_ == State::kOpen) set_user_timeout(tcp_, user_timeout(channel_) + extra);
+  if (state_ == State::kOpen) set_user_timeout(tcp_, user_timeout(channel()) + extra);
 }
 
 Status TlsConnection::send(std::string payload) {
@@ -271,6 +272,20 @@ void TlsConnection::on_deadline() {
   const bool is_silent = loop_.now() - last_received_ >= kHandshakeStallTimeout;
   close({CloseKind::kProtocol, "the peer did not complete the handshake in time",
          is_silent ? Stall::kInHandshake : Stall::kPossible});
+}
+
+std::optional<DirectConnection> TlsConnection::detach() {
+  int fd = -1;
+  if (state_ != State::kOpen || writing_ || !session_.peer() || uv_fileno(tcp_.handle(), &fd) != 0)
+    return std::nullopt;
+  os::FileHandle socket(fcntl(fd, F_DUPFD_CLOEXEC, 0));
+  if (!socket) return std::nullopt;
+  set_user_timeout(tcp_, {});
+  state_ = State::kClosed;
+  tcp_.reset();
+  listener_.on_closed({CloseKind::kByUs, "it carries a stream"});
+  return DirectConnection{session_.peer()->node, ticket(), side_ == TlsSession::Side::kClient,
+                          std::move(socket), std::move(session_)};
 }
 
 void TlsConnection::close(const Closed& why) {

@@ -13,6 +13,7 @@
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
+#include "platform/linux/transport/direct_connection.h"
 #include "platform/linux/transport/frame.h"
 #include "platform/linux/transport/segment_size.h"
 #include "platform/linux/transport/tls_session.h"
@@ -79,7 +80,7 @@ class TlsConnection {
   TlsConnection& operator=(const TlsConnection&) = delete;
 
   // Call one of these, once. on_closed reports errors.
-  void dial(const SocketAddress& address, Channel channel, SegmentSize segment_size);
+  void dial(const SocketAddress& address, Hello hello, SegmentSize segment_size);
   void accept(loop::Handle<uv_tcp_t> accepted);
 
   // Queues the payload until the connection is open. Errors: kLimit if the queue is full (the
@@ -89,6 +90,9 @@ class TlsConnection {
   void set_extra_timeout(Duration extra);
   // Drops queued messages.
   void close(const Closed& why);
+  // Gives the socket and the session away, and closes this object. Returns nothing unless a member is
+  // at the other end. Do not call it from a callback, in which the session may still have input.
+  std::optional<DirectConnection> detach();
   // Call this when an unauthenticated peer has sent its request.
   void start_reply_timeout() { deadline_.after(limits_.reply_timeout); }
   // Call this after the reply: closes the connection after `linger_timeout`, if the peer has not.
@@ -97,7 +101,8 @@ class TlsConnection {
   bool is_closed() const { return state_ == State::kClosed; }
   size_t queued_bytes() const { return queued_bytes_; }
   const SocketAddress& address() const { return address_; }
-  Channel channel() const { return channel_; }
+  Channel channel() const { return hello_.channel; }
+  uint64_t ticket() const { return hello_.ticket; }
   // Pre: the connection is open.
   const std::optional<PeerIdentity>& peer() const { return session_.peer(); }
 
@@ -128,7 +133,7 @@ class TlsConnection {
   Listener& listener_;
   State state_ = State::kNew;
   SocketAddress address_;
-  Channel channel_ = Channel::kControl;
+  Hello hello_;            // as the side that dials has chosen it
   Instant last_received_;  // or when TCP's handshake ended
   FrameReader reader_;
   std::deque<std::string> queue_;

@@ -194,7 +194,8 @@ ConnectionId TlsTransport::dial(const SocketAddress& address, const DialOptions&
   }
   Entry& entry = add(std::move(session).value(), TlsSession::Side::kClient);
   ++outbound_handshakes_;
-  entry.connection.dial(address, options.channel, options.segment_size);
+  entry.connection.dial(address, {.channel = options.channel, .ticket = options.ticket},
+                        options.segment_size);
   return entry.id;
 }
 
@@ -208,11 +209,17 @@ void TlsTransport::on_open(Entry& entry) {
   if (peer) entry.node = peer->node;
   unauthenticated_ += entry.unauthenticated ? 1 : 0;
   ++counters_.opened;
+  if (entry.connection.ticket() != 0) {
+    direct_.push_back(entry.id);
+    return reaper_.at(loop_.now());
+  }
   callbacks_.on_open(
       {entry.id, peer, entry.connection.address(), entry.connection.channel(), !accepted});
 }
 
 void TlsTransport::on_message(Entry& entry, std::string_view payload) {
+  if (entry.connection.ticket() != 0)
+    return entry.connection.close({CloseKind::kProtocol, "a stream's connection has a message"});
   if (entry.unauthenticated) {
     if (std::exchange(entry.has_request, true)) {
       return entry.connection.close(
@@ -245,6 +252,12 @@ void TlsTransport::defer_on_closed(ConnectionId id, Closed closed) {
 }
 
 void TlsTransport::reap() {
+  for (const ConnectionId id : std::exchange(direct_, {})) {
+    Entry* const entry = find(id);
+    auto direct = entry != nullptr ? entry->connection.detach() : std::nullopt;
+    close(id);
+    if (direct && callbacks_.on_direct) callbacks_.on_direct(*std::move(direct));
+  }
   for (const auto& [id, closed] : std::exchange(ended_, {})) {
     const auto entry = connections_.extract(id);
     // The owner is never told about an accepted connection that did not open.

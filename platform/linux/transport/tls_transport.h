@@ -38,6 +38,7 @@ struct DialOptions {
   // Dials as a joiner: presents no certificate, and trusts only the CA with this digest.
   std::optional<crypto::Digest> ca_digest = std::nullopt;
   SegmentSize segment_size = SegmentSize::kPathMtu;
+  uint64_t ticket = 0;  // see Hello
 };
 
 class TlsTransport {
@@ -71,6 +72,8 @@ class TlsTransport {
     std::function<void(ConnectionId, std::string_view payload)> on_message;
     // Called once for each connection that was dialed or that opened.
     std::function<void(ConnectionId, const Closed&)> on_closed;
+    // Takes the place of `on_open` for a connection with a ticket. It is closed if this is empty.
+    std::function<void(DirectConnection)> on_direct = {};
   };
 
   struct Counters {
@@ -143,6 +146,7 @@ class TlsTransport {
   size_t inbound_handshakes_ = 0;
   size_t outbound_handshakes_ = 0;
   std::vector<std::pair<ConnectionId, Closed>> ended_;  // reap() reports them
+  std::vector<ConnectionId> direct_;                    // reap() hands them over
   loop::Timer reaper_;
   loop::Handle<uv_tcp_t> listening_;
 };

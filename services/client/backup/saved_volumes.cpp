@@ -114,7 +114,13 @@ Result<Ranges> check_volumes(const Part& part, layers::ByteSource& data, BackupR
   mirrors::RecordReader records(data);
   const auto replay_next = [&]() -> Result<mirrors::LocatedRecord> {
     ES_TRY(mirrors::LocatedRecord next, records.next());
-    if (next.record.kind != 0) ES_CHECK(replay.add(next));
+    // Only the data of an archive is used again.
+    const uint32_t kind = next.record.kind;
+    if (kind != 0 && kind != mirrors::Record::kArchiveData) {
+      ES_CHECK(replay.add(std::move(next)));
+      return mirrors::LocatedRecord{{.kind = kind}, {}};
+    }
+    if (kind != 0) ES_CHECK(replay.add(next));
     return next;
   };
   for (;;) {

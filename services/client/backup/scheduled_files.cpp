@@ -4,7 +4,7 @@
 
 #include "core/base/printable.h"
 #include "core/wire/codec.h"
-#include "services/client/backup/read_ahead.h"
+#include "services/client/backup/stored_files.h"
 #include "services/client/engine/upgrade.h"
 
 namespace es::client::backup {
@@ -12,13 +12,13 @@ namespace es::client::backup {
 namespace {
 
 constexpr Duration kScheduledFileTimeout = minutes(2);  // The disk may have to spin up.
-constexpr size_t kScheduledReadAheadBytes = 1 << 20;
-constexpr size_t kMaxScheduledFiles = 100'000;  // The node is not trusted.
+constexpr size_t kMaxScheduledFiles = 100'000;          // The node is not trusted.
 
 struct BackupDisk {
   os::FileHandle socket;
   os::MessageSocket node{{socket.get(), kScheduledFileTimeout, nullptr}};
   std::vector<wire::StoredBackup> files = {};
+  StoredFiles contents{node};
 };
 
 Result<std::shared_ptr<BackupDisk>> open_backup_disk(const std::string& endpoint) {
@@ -43,13 +43,13 @@ Result<std::shared_ptr<BackupReader>> open_on_disk(const std::shared_ptr<BackupD
   if (stored == disk->files.end())
     return not_found("the backup " + one_line(name) +
                      " is neither here nor on the disk of the schedule; see `edgeswarm backup ls`");
-  // This function also keeps the connection for as long as the file is read.
-  const auto request = [disk, name](uint64_t offset, uint64_t size_bytes) {
+  const auto request = [name](uint64_t offset, uint64_t size_bytes) {
     return wire::encode(wire::StoredBackupRead{name, offset, size_bytes});
   };
-  ES_TRY(SealedReader records,
-         SealedReader::open(ReadAhead(disk->node, request, kScheduledReadAheadBytes), passphrase,
-                            kKeyCost));
+  // This function also keeps the connection for as long as the file is read.
+  const auto read = [disk, file = disk->contents.open(request)](
+                        uint64_t offset, size_t size_bytes) { return file(offset, size_bytes); };
+  ES_TRY(SealedReader records, SealedReader::open(read, passphrase, kKeyCost));
   auto reader = std::make_shared<BackupReader>(std::move(records));
   ES_CHECK(reading == Reading::kAll ? reader->verify(open_base)
                                     : reader->list(stored->size_bytes, open_base));

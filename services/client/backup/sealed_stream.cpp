@@ -24,6 +24,13 @@ std::string big_endian_bytes(uint64_t value, size_t size_bytes) {
   return bytes;
 }
 
+// The salt is random, so no other file has this key, and the offset is a safe nonce.
+crypto::Nonce nonce_at(uint64_t offset) {
+  crypto::Nonce nonce;
+  std::ranges::copy(big_endian_bytes(offset, nonce.size()), nonce.begin());
+  return nonce;
+}
+
 std::shared_ptr<const crypto::Aead> derive_key(std::string_view passphrase, std::string_view header,
                                                crypto::ScryptCost cost) {
   constexpr auto kCipher = crypto::Cipher::kChaCha20Poly1305;
@@ -66,13 +73,12 @@ Status SealedWriter::finish() {
   return put(big_endian_bytes(checksum_.value(), wire::kBackupChecksumBytes));
 }
 
-// The salt is random, so no other file has this key, and the offset is a safe nonce.
+// The length takes the place of the nonce's end, so that the data need not move.
 Status SealedWriter::seal(std::string_view record) {
-  crypto::Nonce nonce;
-  std::ranges::copy(big_endian_bytes(offset_, nonce.size()), nonce.begin());
-  std::string sealed = key_->seal_with(nonce, record, header_);
-  sealed.replace(0, nonce.size(), big_endian_bytes(record.size(), kRecordLengthBytes));
-  return put(sealed);
+  constexpr size_t kBegin = crypto::kNonceSize - kRecordLengthBytes;
+  std::string sealed = key_->seal_with(nonce_at(offset_), record, header_);
+  sealed.replace(kBegin, kRecordLengthBytes, big_endian_bytes(record.size(), kRecordLengthBytes));
+  return put(std::string_view(sealed).substr(kBegin));
 }
 
 Status SealedWriter::put(std::string_view bytes) {
@@ -121,7 +127,7 @@ Result<std::string> SealedReader::read(uint64_t& offset) {
   if (size_bytes > kMaxRecordBytes) return damaged_after(offset);
   ES_TRY(const std::string sealed,
          take(offset + kRecordLengthBytes, size_bytes + crypto::kTagSize));
-  auto opened = key_->open(big_endian_bytes(offset, crypto::kNonceSize) + sealed, header_);
+  auto opened = key_->open_with(nonce_at(offset), sealed, header_);
   if (!opened.ok() && offset == header_.size()) {
     return Error{Errc::kUnauthorized,
                  "wrong passphrase or key file, or the start of the backup is damaged"};

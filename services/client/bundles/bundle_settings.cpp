@@ -41,6 +41,9 @@ Status check_settings(const bundle::Manifest& manifest) {
     return invalid("the two URLs of a channel must differ");
   if (manifest.removed_nodes.size() > kMaxNodesToRemove)
     return invalid("a bundle can remove at most 64 nodes");
+  if (manifest.repairs.size() > kMaxBundleRepairs)
+    return invalid("a bundle can have at most 16 repairs");
+  for (const std::string& repair : manifest.repairs) ES_CHECK(VolumeRepair::parse(repair));
   if (manifest.window.empty() || manifest.window == kAnyHour) return {};
   const auto window = UpdateWindow::parse(manifest.window);
   return window.ok() ? Status() : window.error();

@@ -15,6 +15,13 @@ namespace es::client::cli {
 
 namespace {
 
+// The compiler has no pin, so a report of a fault must name it.
+#ifdef __clang__
+constexpr const char* kCompiler = __VERSION__;
+#else
+constexpr const char* kCompiler = "GCC " __VERSION__;
+#endif
+
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
 
 // Removes the global flags before the command, and returns them. The caller adds them after the
@@ -122,7 +129,7 @@ int dispatch(std::vector<std::string> words, const std::string& host, Console& c
     return kExitSuccess;
   }
   if (words.front() == "--version") {
-    console.out("edgeswarm " + std::string(version::kVersion) + "\n");
+    console.out("edgeswarm " + std::string(version::kVersion) + " (" + kCompiler + ")\n");
     return kExitSuccess;
   }
   std::string name = words.front();

@@ -230,6 +230,8 @@ constexpr std::array kCommands{
     Command{"context rm", "context remove", "NAME [NAME...]", "Remove contexts", context_rm, false},
     Command{"site create", "", "[OPTIONS] SITE BOARD[=CIDR]...",
             "Prepare cards that form a cluster and run a stack", site_create, false},
+    Command{"site spare", "", "[OPTIONS] SITE BOARD[=CIDR]",
+            "Prepare a card that takes the place of a site's board", site_spare, false},
     Command{"site key", "", "[OPTIONS]", "Print the site's name and public key, or change them",
             site_key},
     Command{"site report", "", "[OPTIONS]", "Print the site's bundles, nodes and problems as JSON",

@@ -7,6 +7,7 @@
 #include "platform/linux/os/wall_clock.h"
 #include "services/client/console/document.h"
 #include "services/client/console/schedule_text.h"
+#include "services/client/dashboard/service_use.h"
 #include "services/client/engine/overview.h"
 #include "services/shared/json/write.h"
 #include "services/shared/status/resource_use.h"
@@ -58,11 +59,13 @@ Json fetch_details(EngineClient& engine, const schema::Overview& status) {
 std::deque<StatusPoller::Sample> StatusPoller::fetch_day(EngineClient& engine,
                                                          const schema::Overview& status) {
   std::vector<std::string> minutes_ago(wire::kMaxSamples);  // the members of Nodes
+  std::vector<wire::ReadingsHistory> histories;
   for (const schema::NodeOverview& node : status.nodes) {
     if (!node.readings) continue;
     const auto history = read_as<wire::ReadingsHistory>(
         engine.get("/edgeswarm/v1/readings/" + node.id.to_string() + "/history"));
     if (!history.ok()) continue;
+    histories.push_back(*history);
     const auto skipped = static_cast<size_t>(history->age_ns / wire::kSampleInterval.ns);
     for (size_t i = 0; i < history->memory_permille.size() && i + skipped < wire::kMaxSamples;
          ++i) {
@@ -79,10 +82,15 @@ std::deque<StatusPoller::Sample> StatusPoller::fetch_day(EngineClient& engine,
   }
   std::deque<Sample> day;
   int64_t time_ms = (os::wall_now().ns - wire::kSampleInterval.ns / 2) / milliseconds(1).ns;
-  for (const std::string& nodes : minutes_ago) {
-    if (!nodes.empty())
-      day.push_front(
-          {time_ms, "{\"Time\":" + std::to_string(time_ms) + ",\"Nodes\":{" + nodes + "}}"});
+  for (size_t i = 0; i < minutes_ago.size(); ++i) {
+    ServiceUses uses;
+    for (const wire::ReadingsHistory& history : histories) {
+      const auto skipped = static_cast<size_t>(history.age_ns / wire::kSampleInterval.ns);
+      if (i >= skipped) add_past_use(history, i - skipped, uses);
+    }
+    if (!minutes_ago[i].empty())
+      day.push_front({time_ms, "{\"Time\":" + std::to_string(time_ms) + ",\"Nodes\":{" +
+                                   minutes_ago[i] + "},\"Services\":" + use_text(uses) + "}"});
     time_ms -= wire::kSampleInterval.ms();
   }
   return day;
@@ -153,6 +161,7 @@ void StatusPoller::on_polled(Result<Poll> polled) {
     for (size_t i = 0; i < std::min(nodes.size(), before.size()); ++i) {
       if (before[i].id == nodes[i].id) nodes[i].cpu_used = status::cpu_use(before[i], nodes[i]);
     }
+    use_ = use_text(present_use(status_, polled->status));
     status_ = std::move(polled->status);
   }
   add_sample(std::span(status_.nodes).first(polled.ok() ? status_.nodes.size() : 0));
@@ -177,6 +186,7 @@ void StatusPoller::add_sample(std::span<const schema::NodeOverview> nodes) {
     values.push_back(temperature ? rounded_number(static_cast<double>(*temperature) / 1e3)
                                  : Json());
   }
+  sample["Services"] = nodes.empty() ? Json::object() : json::parse(use_).value_or(Json::object());
   // The clock may have been set back.
   while (!history_.empty() && history_.back().time_ms >= now_ms) history_.pop_back();
   history_.push_back({now_ms, json::print(sample)});
@@ -205,7 +215,7 @@ void StatusPoller::answer_waiters() {
     for (const std::string& event : events_) events += (events.empty() ? "" : ",") + event;
     waiter.responder.send({200,
                            {{"Content-Type", "application/json"}},
-                           "{\"Status\":" + json::print(json::write(status_)) +
+                           "{\"Status\":" + json::print(json::write(status_)) + ",\"Use\":" + use_ +
                                ",\"Details\":" + details_ + ",\"Events\":[" + events +
                                "],\"Past\":" + past_ + ",\"History\":[" + history + "]}"});
   }

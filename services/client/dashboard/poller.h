@@ -21,11 +21,11 @@ class StatusPoller {
   // Begins at once. `engine` outlives this object, and nothing else uses it meanwhile.
   StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine);
 
-  // Responds with {Status, Details, Events, Past, History} from a recent poll, or with an error within a
-  // few seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. Details has
+  // Responds with {Status, Use, Details, Events, Past, History} from a recent poll, or with an error within a
+  // few seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. Use is a use_text(). Details has
   // Jobs, the schedules by the ID of the service, and GoodReleases, the number to which each failed stack
   // has gone back. Past is the history of problems. History has the samples after `after_ms`, each {Time,
-  // Nodes: {ID: [CPU %, memory %, °C]}}; null is unknown. Times are in milliseconds since 1970, by this
+  // Nodes: {ID: [CPU %, memory %, °C]}, Services: a use_text()}; null is unknown. Times are in milliseconds since 1970, by this
   // machine's clock.
   void respond(http::Responder responder, int64_t after_ms);
 
@@ -64,6 +64,7 @@ class StatusPoller {
   std::deque<Sample> history_;
   std::string past_;
   std::string details_;
+  std::string use_;
   bool has_day_ = false;
   std::vector<Waiter> waiters_;
   loop::Timer poll_timer_{loop_, [this] { poll(); }};

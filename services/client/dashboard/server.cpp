@@ -21,6 +21,7 @@
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/os/file.h"
+#include "services/client/console/document.h"
 #include "services/client/dashboard/access.h"
 #include "services/client/dashboard/poller.h"
 #include "services/client/engine/engine_client.h"
@@ -83,6 +84,8 @@ class LogProxy {
   void follow(std::string_view service_id, const http::Responder& responder);
   // Sends the last lines of a task in the same format.
   void send_last_lines(std::string_view task_id, const http::Responder& responder);
+  // Sends {ID: "web.1@pi-2"} for the tasks of a service, also for those that have ended.
+  void send_task_names(std::string_view service_id, const http::Responder& responder);
 
  private:
   void relay(const std::string& target, const http::Responder& responder);
@@ -147,6 +150,46 @@ void LogProxy::send_last_lines(std::string_view task_id, const http::Responder& 
   relay("/tasks/" + std::string(task_id) + kLogQuery + "&tail=40", responder);
 }
 
+// The documents of the tasks have their variables, which the page must not get.
+Result<Json> fetch_task_names(const std::string& endpoint, const std::string& service_id) {
+  EngineClient engine(endpoint);
+  engine.set_accepts_stale(true);
+  ES_TRY(const Json service, engine.get("/services/" + service_id));
+  Labels hostnames;
+  ES_CHECK(engine.for_each("/nodes", [&](const Json& node) {
+    hostnames[text_at(node, "/ID")] = "@" + text_at(node, "/Description/Hostname");
+    return Status();
+  }));
+  Json names = Json::object();
+  ES_CHECK(engine.for_each(
+      "/tasks" + query({{"filters", filters_document({"service=" + service_id})}}),
+      [&](const Json& task) {
+        const int64_t slot = number_at(task, "/Slot");
+        names[text_at(task, "/ID")] = text_at(service, "/Spec/Name") +
+                                      (slot == 0 ? "" : "." + std::to_string(slot)) +
+                                      hostnames[text_at(task, "/NodeID")];
+        return Status();
+      }));
+  return names;
+}
+
+void LogProxy::send_task_names(std::string_view service_id, const http::Responder& responder) {
+  if (!ServiceId::parse(service_id))
+    return responder.send(http::error_response(400, "service: must be the ID of a service"));
+  if (jobs_.count() >= kMaxStreams)
+    return responder.send(http::error_response(429, "too many pages show logs; close one"));
+  jobs_.start<Json>(
+      [endpoint = endpoint_, id = std::string(service_id)](const loop::Job&) {
+        return fetch_task_names(endpoint, id);
+      },
+      [responder](const Result<Json>& names) {
+        responder.send(
+            names.ok()
+                ? http::Response{200, {{"Content-Type", "application/json"}}, json::print(*names)}
+                : http::error_response(502, names.error().message));
+      });
+}
+
 void LogProxy::relay(const std::string& target, const http::Responder& responder) {
   // The head goes out at once, because only a response that has begun learns that its page has left.
   responder.start(200, {{"Content-Type", "application/octet-stream"}});
@@ -188,6 +231,7 @@ class DashboardHandler final : public http::Handler {
     if (*path == "/status")
       return poller_.respond(responder, parse_integer(target.parameter("after")).value_or(0));
     if (*path == "/logs") return logs_.follow(target.parameter("service"), responder);
+    if (*path == "/tasks") return logs_.send_task_names(target.parameter("service"), responder);
     if (*path == "/output") return logs_.send_last_lines(target.parameter("task"), responder);
     responder.send(dashboard_file(*path).value_or(http::error_response(404, "page not found")));
   }

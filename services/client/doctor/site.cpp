@@ -165,7 +165,53 @@ void describe_loss(Report& report, const schema::Overview& overview,
   report.add_note("board", text);
 }
 
-void check_site_alerts(Report& report, const schema::Overview& overview) {
+// Returns the boards for whose edgeswarm.conf `has` is true. Only a manager asks a server.
+template <class Predicate>
+std::vector<std::string> boards_with(const schema::Overview& overview, Predicate has) {
+  std::vector<std::string> names;
+  for (const schema::NodeOverview& node : overview.nodes) {
+    if (node.readings && has(node.readings->updates, node.role != schema::Role::kWorker))
+      names.push_back(node.name);
+  }
+  return names;
+}
+
+// This is a note, because the owner may reach the site over ssh. Returns true if only sticks come and go.
+bool check_site_updates(Report& report, const schema::Overview& overview) {
+  using Updates = const wire::UpdateSettings&;
+  const bool is_trusting = !boards_with(overview, [](Updates one, bool is_manager) {
+                              return is_manager && one.trusts_a_key;
+                            }).empty();
+  const auto with_sticks =
+      boards_with(overview, [](Updates one, bool) { return one.takes_sticks; });
+  bool has_server = !boards_with(overview, [](Updates one, bool is_manager) {
+                       return is_manager && one.has_channel;
+                     }).empty();
+  for (const Channel& channel :
+       read_as<std::vector<Channel>>(report.engine.get("/edgeswarm/v1/channels")).value_or({}))
+    has_server = has_server || !channel.settings.urls.empty();
+  std::vector<std::string> ways;
+  if (has_server) ways.emplace_back("from a server");
+  if (!with_sticks.empty()) ways.push_back("from a USB stick in " + joined_with(with_sticks, ", "));
+  if (!is_trusting || ways.empty()) {
+    report.add_note(
+        "updates",
+        std::string("the site has no way to get an update unless somebody logs in; add ") +
+            (is_trusting ? "" : "the line of `edgeswarm bundle key`, and ") +
+            "`bundle-usb = yes` or a bundle-url to edgeswarm.conf");
+    return false;
+  }
+  report.add_result("updates", "", joined_with(ways, ", and "));
+  return !has_server &&
+         boards_with(overview, [](Updates one, bool) { return one.sends_reports; }).empty();
+}
+
+void check_site_alerts(Report& report, const schema::Overview& overview, bool reports_by_stick) {
+  if (reports_by_stick && overview.alerts.empty())
+    return report.add_note(
+        "alerts",
+        "only the LEDs and the report on a stick tell of a problem; if the site has "
+        "internet, see `edgeswarm alert add --help`");
   for (const bool wants_heartbeat : {false, true}) {
     std::vector<std::string> names;
     std::vector<std::string> errors;
@@ -221,7 +267,7 @@ Result<int> check_this_site(const Console& console, const std::string& endpoint)
   check_site_mirrors(report, overview);
   check_site_page_sizes(report, overview);
   check_site_backup(report, overview);
-  check_site_alerts(report, overview);
+  check_site_alerts(report, overview, check_site_updates(report, overview));
   ES_CHECK(check_site_encryption(report, overview));
   // A manager of an earlier version knows no peaks.
   check_reservations(

@@ -1,7 +1,9 @@
 #include "services/client/engine/engine_client.h"
 
+#include <unistd.h>
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 
 #include "core/base/amount.h"
 #include "core/base/printable.h"
@@ -118,7 +120,22 @@ std::optional<InvalidText> find_invalid_utf8(
   return std::nullopt;
 }
 
+std::string& chosen_author() {
+  static std::string name;
+  return name;
+}
+
 }  // namespace
+
+std::string author() {
+  if (!chosen_author().empty()) return chosen_author();
+  for (const char* variable : {"SUDO_USER", "USER", "LOGNAME"}) {
+    if (const char* name = std::getenv(variable); name != nullptr && *name != 0) return name;
+  }
+  return getuid() == 0 ? "root" : std::to_string(getuid());
+}
+
+void set_author(std::string name) { chosen_author() = std::move(name); }
 
 std::string query(const std::vector<std::pair<std::string, std::string>>& parameters) {
   std::string text;
@@ -147,6 +164,8 @@ EngineClient::EngineClient(const std::string& endpoint)
 Result<http::Response> EngineClient::request(http::ClientRequest request) {
   request.target = std::string(kVersionPrefix) + request.target;
   if (!registry_auth_.empty()) request.headers.push_back({"X-Registry-Auth", registry_auth_});
+  if (request.method != "GET")
+    request.headers.push_back({http::kAuthorHeader, http::percent_encode(author())});
   if (stale_.is_accepted && request.method == "GET")
     request.headers.push_back({"Cache-Control", stale_.age_s ? "only-if-cached" : "max-stale"});
   auto response = client_.request(request);

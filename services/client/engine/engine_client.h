@@ -23,6 +23,12 @@ std::string query(const std::vector<std::pair<std::string, std::string>>& parame
 // contains '='.
 std::string filters_document(const std::vector<std::string>& filters);
 
+// Returns who gives the commands of this process, for the cluster's history: its user, unless
+// set_author() was called.
+std::string author();
+// Call it only while no other thread makes a request.
+void set_author(std::string name);
+
 class EngineClient {
  public:
   // Connects to `endpoint` (endpoint.h) with the first request, and keeps the connection.

@@ -99,8 +99,13 @@ SiteReport report_of(const schema::Overview& overview, bool with_logs) {
   report.time = overview.self.time;
   report.reporter = shortened(overview.self.name);
   report.channels = overview.channels;
-  for (schema::ChannelOverview& channel : report.channels)
+  for (schema::ChannelOverview& channel : report.channels) {
     channel.cause = reported_cause(channel.cause, with_logs);
+    if (channel.repairs.size() > kMaxBundleRepairs)
+      channel.repairs.erase(channel.repairs.begin(), channel.repairs.end() - kMaxBundleRepairs);
+    for (RepairRecord& record : channel.repairs)
+      record.cause = reported_cause(record.cause, with_logs);
+  }
   for (const bool is_ready : {false, true}) {
     for (const schema::NodeOverview& node : overview.nodes) {
       if ((node.state == schema::NodeCondition::kReady) != is_ready) continue;
@@ -111,6 +116,7 @@ SiteReport report_of(const schema::Overview& overview, bool with_logs) {
     }
   }
   if (overview.backup) report.backup_age_s = overview.backup->age_s;
+  if (overview.backup) report.last_backup = overview.backup->file;
   if (overview.problems) report.problems = *overview.problems;
   for (schema::Problem& problem : report.problems) {
     problem.name = shortened(problem.name);
@@ -142,6 +148,11 @@ Result<SiteReport> fetch_report(const std::string& endpoint, const config::Setti
       os::read_small_file(config::failing_hosts_in(run_directory(endpoint, settings))).value_or("");
   for (const std::string_view host : split_nonempty(hosts, '\n'))
     report.failing_card_hosts.emplace_back(host);
+  report.volumes =
+      read_as<std::vector<schema::ReportedVolume>>(engine.get("/edgeswarm/v1/channels/volumes"))
+          .value_or({});
+  std::ranges::sort(report.volumes, {},
+                    [](const auto& one) { return std::pair(!one.is_stranded, one.name); });
   add_past(engine, settings.reports_logs, report);
   if (settings.reports_logs) report.failed_tasks = fetch_failed_tasks(engine, overview);
   return report;
@@ -151,13 +162,13 @@ Result<SiteReport> fetch_report(const std::string& endpoint, const config::Setti
 std::string report_text(SiteReport report) {
   for (;;) {
     std::string text = printable_json(json::print(json::write(report))) + "\n";
-    const size_t longest =
-        std::max({report.nodes.size(), report.problems.size(), report.channels.size()});
+    const size_t longest = std::max({report.nodes.size(), report.problems.size(),
+                                     report.channels.size(), report.volumes.size()});
     if (text.size() <= kMaxReportBytes) return text;
     report.is_truncated = true;
     if (shorten(report.history, report.services, report.boards)) continue;
     if (longest <= 1) return text;
-    shorten(report.nodes, report.problems, report.channels);
+    shorten(report.nodes, report.problems, report.channels, report.volumes);
   }
 }
 
@@ -167,6 +178,7 @@ std::string report_digest(SiteReport report) {
   report.history.clear();
   report.services.clear();
   report.boards.clear();
+  report.last_backup.clear();
   if (report.backup_age_s) report.backup_age_s = 0;
   for (schema::Problem& problem : report.problems) {
     if (problem.object != "bundle") problem.cause = problem.command = "";

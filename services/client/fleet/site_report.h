@@ -62,6 +62,8 @@ struct SiteReport {
   std::vector<schema::HistoryEntry> history;   // the newest first
   std::vector<schema::ServiceUsage> services;  // the largest first
   std::vector<schema::BoardUsage> boards;
+  std::vector<schema::ReportedVolume> volumes;  // the stranded ones come first
+  std::string last_backup;                      // the file of that backup
 
   static constexpr auto kFields = field_list(
       field(1, "Format", &SiteReport::format), field(2, "Site", &SiteReport::site),
@@ -73,7 +75,9 @@ struct SiteReport {
       field(12, "Truncated", &SiteReport::is_truncated),
       field(13, "FailingCardHosts", &SiteReport::failing_card_hosts),
       field(14, "BackupAge", &SiteReport::backup_age_s), field(15, "History", &SiteReport::history),
-      field(16, "Services", &SiteReport::services), field(17, "Boards", &SiteReport::boards));
+      field(16, "Services", &SiteReport::services), field(17, "Boards", &SiteReport::boards),
+      field(18, "Volumes", &SiteReport::volumes),
+      field(19, "LastBackup", &SiteReport::last_backup));
 };
 
 // Returns the part of a report that the overview has. Of a URL, only the server remains. The output

@@ -123,10 +123,7 @@ Labels logins_for(const Console& console, const Stack& stack) {
 
 ReleaseOrigin origin_of(const std::string& directory) {
   ReleaseOrigin origin{base64(crypto::random_bytes(12))};
-  for (const char* variable : {"LOGNAME", "USER", "SUDO_USER"}) {
-    if (const char* name = std::getenv(variable)) origin.user = name;
-  }
-  if (origin.user.empty()) origin.user = getuid() == 0 ? "root" : std::to_string(getuid());
+  origin.user = author();
   if (!directory.empty())
     origin.commit = trimmed(os::output_of_program({"git", "-C", directory, "describe", "--always",
                                                    "--dirty", "--exclude=*"})

@@ -185,6 +185,10 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
   for (const auto& [id, one] : others) readings.emplace(id.to_string(), one);
   status::add_readings(overview, readings);
   status::find_problems(overview);
+  const bool is_well = !std::ranges::contains(*overview.problems, schema::Severity::kError,
+                                              &schema::Problem::severity);
+  if (local.leads() && node_.member.get()->readings().announce(is_well))
+    poll_at(asked_at + kShortPollInterval);
 
   const auto cluster = tables.cluster();
   alerting::ProblemTracker& tracker = current->replica.tracker();

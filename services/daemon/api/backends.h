@@ -217,7 +217,7 @@ class ClusterBackend {
                                                 std::function<void(wire::LogBatch)> on_batch) = 0;
   // Asks `node` for a byte stream to its task. If `on_answer` gets no error, it returns the socket
   // to join to the stream, or an empty handle to give up. Errors: kUnavailable, kLimit; kConflict
-  // with the node's reason.
+  // with the node's reason. A StickOffer goes to a manager, whatever `node` is.
   virtual void open_stream(NodeId node, const wire::StreamTarget& target,
                            std::function<os::FileHandle(const Status&)> on_answer) = 0;
   // Asks all other nodes that are not down, and calls `done` with the replies that arrive within

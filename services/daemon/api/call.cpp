@@ -69,7 +69,9 @@ void Call::fail(const Error& error) const {
 void submit_then(const CallPtr& call, orchestrator::Command command,
                  std::function<void(const orchestrator::CommandResult&)> next) {
   const state::Tables* const tables = call->cluster.tables();
-  auto entry = tables != nullptr ? command_entry(command, *tables) : std::nullopt;
+  auto entry = tables != nullptr ? command_entry(command, *tables,
+                                                 author_of_request(call->request, call->responder))
+                                 : std::nullopt;
   call->cluster.submit(std::move(command), Call::then<orchestrator::CommandResult>(
                                                call, [call, entry = std::move(entry),
                                                       next = std::move(next)](const auto& result) {

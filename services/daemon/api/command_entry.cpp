@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 
 namespace es::daemon::api {
 
@@ -16,7 +18,8 @@ class CommandDescriber {
  public:
   using Entry = std::optional<wire::ProblemRecord>;
 
-  explicit CommandDescriber(const state::Tables& tables) : draft_(tables) {}
+  CommandDescriber(const state::Tables& tables, std::string author)
+      : draft_(tables), author_(std::move(author)) {}
 
   template <class Other>
   Entry operator()(const Other&) const {
@@ -93,28 +96,31 @@ class CommandDescriber {
     std::vector<std::string> stacks;
     stacks.reserve(one.releases.size());
     for (const StackRelease& release : one.releases) stacks.push_back(release.stack);
-    return entry("stack", joined_with(stacks, ", "),
-                 "deployed" + author_of(one.releases.front().origin));
+    return entry("stack", joined_with(stacks, ", "), "deployed",
+                 author_of(one.releases.front().origin));
   }
   Entry operator()(const commands::RollBackStack& one) const {
-    return entry("stack", one.stack, "rolled back" + author_of(one.origin));
+    return entry("stack", one.stack, "rolled back", author_of(one.origin));
   }
   Entry operator()(const commands::StopStack& one) const {
     return entry("stack", one.stack, one.starts ? "started" : "stopped");
   }
 
  private:
-  static Entry entry(const char* object, std::string name, std::string what) {
+  Entry entry(const char* object, std::string name, std::string what,
+              std::string author = {}) const {
+    if (author.empty()) author = author_;
+    if (!author.empty()) what += " by " + author;
     return wire::ProblemRecord{0,      wire::RecordLevel::kEvent, wire::kCommandKind,
                                object, std::move(name),           std::move(what),
                                ""};
   }
   static std::string author_of(const ReleaseOrigin& origin) {
     if (origin.bundle)
-      return " by bundle " + origin.bundle->series + " " + std::to_string(origin.bundle->sequence);
-    return origin.user.empty() ? "" : " by " + origin.user;
+      return "bundle " + origin.bundle->series + " " + std::to_string(origin.bundle->sequence);
+    return origin.user;
   }
-  static Entry of_file(const FileSpec& spec, const char* what) {
+  Entry of_file(const FileSpec& spec, const char* what) const {
     return entry(spec.kind == FileKind::kSecret ? "secret" : "config", spec.name, what);
   }
   Entry of_service(ServiceId id, const char* what) const {
@@ -128,13 +134,25 @@ class CommandDescriber {
   }
 
   const state::Draft draft_;
+  const std::string author_;
 };
 
 }  // namespace
 
+// Whoever may use the socket is root on every board, so the header needs no proof.
+std::string author_of_request(const http::Request& request, const http::Responder& responder) {
+  constexpr size_t kMaxAuthorBytes = 64;
+  if (const auto named = http::find_header(request.headers, http::kAuthorHeader))
+    return one_line(shortened(http::percent_decode(*named, false).value_or(""), kMaxAuthorBytes));
+  const std::optional<uint32_t> uid = responder.peer_uid();
+  if (!uid) return {};
+  return *uid == 0 ? "root" : "user " + std::to_string(*uid);
+}
+
 std::optional<wire::ProblemRecord> command_entry(const orchestrator::Command& command,
-                                                 const state::Tables& tables) {
-  return std::visit(CommandDescriber(tables), command);
+                                                 const state::Tables& tables,
+                                                 const std::string& author) {
+  return std::visit(CommandDescriber(tables, author), command);
 }
 
 }  // namespace es::daemon::api

@@ -8,7 +8,6 @@
 #include "core/wire/codec.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/message_socket.h"
-#include "platform/linux/os/socket_pair.h"
 #include "services/daemon/backup/backup_directory.h"
 
 namespace es::daemon {
@@ -74,25 +73,29 @@ Status serve_reader(const os::MessageSocket& client, const wire::BackupDestinati
 
 }  // namespace
 
-Result<os::FileHandle> BackupReceiver::accept(const wire::BackupDestination& destination) {
+Result<StreamRelay::Accepted> BackupReceiver::accept(const wire::BackupDestination& destination) {
   ES_CHECK(check_backup_spec(destination.spec));
-  ES_TRY(os::SocketPair pair, os::socket_pair());
+  return StreamRelay::Accepted(StreamRelay::Serve(
+      [this, destination](os::FileHandle socket) { serve(destination, std::move(socket)); }));
+}
+
+void BackupReceiver::serve(const wire::BackupDestination& destination, os::FileHandle stream) {
   if (destination.is_reading) {
     readers_.start(
         [destination,
-         shared = std::make_shared<os::FileHandle>(std::move(pair.near))](const loop::Job& job) {
+         shared = std::make_shared<os::FileHandle>(std::move(stream))](const loop::Job& job) {
           const os::FileHandle socket = std::move(*shared);
           const os::MessageSocket client({socket.get(), kReaderTimeout, &job.cancellation()});
           client.send_error(serve_reader(client, destination).error());
           return Status();
         },
         [](const Status&) {});
-    return std::move(pair.far);
+    return;
   }
   jobs_.cancel(transfer_);
   transfer_ = jobs_.start(
       [this, destination, data_dir = node_.settings.data_dir,
-       shared = std::make_shared<os::FileHandle>(std::move(pair.near))](const loop::Job& job) {
+       shared = std::make_shared<os::FileHandle>(std::move(stream))](const loop::Job& job) {
         const os::FileHandle socket = std::move(*shared);
         // A manager may be silent while it waits for a volume. The stream ends if it is gone.
         const os::MessageSocket manager({socket.get(), std::nullopt, &job.cancellation()});
@@ -113,7 +116,6 @@ Result<os::FileHandle> BackupReceiver::accept(const wire::BackupDestination& des
         if (stored.ok()) return log.info("backup stored", {{"directory", directory}});
         log.warn("cannot store a backup", {{"directory", directory}, {"error", stored.error()}});
       });
-  return std::move(pair.far);
 }
 
 }  // namespace es::daemon

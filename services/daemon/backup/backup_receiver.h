@@ -5,6 +5,7 @@
 #include "core/wire/backup_stream.h"
 #include "platform/linux/loop/jobs.h"
 #include "services/daemon/resources.h"
+#include "services/daemon/streams/stream_relay.h"
 
 namespace es::daemon {
 
@@ -13,11 +14,12 @@ class BackupReceiver {
   // `resources` outlives this object.
   explicit BackupReceiver(const Resources& resources) : node_(resources) {}
 
-  // Returns the socket for the stream. One that writes ends an earlier such stream, whose manager has probably lost
-  // its lead. Errors: kInvalid, kIo.
-  Result<os::FileHandle> accept(const wire::BackupDestination& destination);
+  // A stream that writes ends an earlier such stream, whose manager has probably lost its lead. Errors: kInvalid.
+  Result<StreamRelay::Accepted> accept(const wire::BackupDestination& destination);
 
  private:
+  void serve(const wire::BackupDestination& destination, os::FileHandle stream);
+
   const Resources& node_;
   uint64_t transfer_ = 0;  // the ID of the last job
   // One thread of its own: two transfers never share the file, and a disk that hangs delays nothing

@@ -1,10 +1,32 @@
 #include "services/daemon/container_api/container_api.h"
 
+#include <fmt/format.h>
 #include "platform/linux/layers/chunk_pipe.h"
+#include "platform/linux/os/blocking_socket.h"
 
 namespace es::daemon::container_api {
 
 namespace {
+
+Error client_gone() { return unavailable("the client is gone"); }
+
+// Sends the head, and returns the socket when that has been written.
+Result<http::LentSocket> begin_response(const loop::Job& job, const http::Responder& client,
+                                        const http::Headers& headers) {
+  ES_CHECK(job.call<void>([&](const Done<void>& done) {
+    if (!client.started()) client.start(200, headers);
+    if (client.gone() || client.queued_bytes() == 0) return done({});
+    const auto resume = [waiting = std::make_shared<Done<void>>(done)] {
+      if (*waiting) std::exchange(*waiting, nullptr)({});
+    };
+    client.on_drained(resume);
+    client.on_gone(resume);
+  }));
+  return job.call<http::LentSocket>([&](const Done<http::LentSocket>& done) {
+    http::LentSocket lent = client.lend();
+    done(lent.socket ? Result<http::LentSocket>(std::move(lent)) : client_gone());
+  });
+}
 
 class ArchiveUpload final : public http::BodySink {
  public:
@@ -69,27 +91,29 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive) {
   headers.push_back({"Content-Type", "application/x-tar"});
+  const auto send = response_sink(job, call, std::move(headers));
   for (layers::JoinedChunks chunks(archive);;) {
     ES_TRY(const std::string_view chunk, chunks.next());
     if (chunk.empty()) return {};
-    ES_CHECK(send_chunk(job, call, headers, chunk));
+    ES_CHECK(send(chunk));
   }
 }
 
-Status send_chunk(const loop::Job& job, const api::Call& call, const http::Headers& headers,
-                  std::string_view chunk) {
-  const http::Responder& client = call.responder;
-  return job.call<void>([&](const Done<void>& done) {
-    if (!client.started()) client.start(200, headers);
-    client.write(chunk);
-    if (client.gone()) return done(unavailable("the client is gone"));
-    if (client.queued_bytes() < http::kQueueHighWaterBytes) return done({});
-    const auto resume = [waiting = std::make_shared<Done<void>>(done)] {
-      if (*waiting) std::exchange(*waiting, nullptr)({});
-    };
-    client.on_drained(resume);
-    client.on_gone(resume);
-  });
+std::function<Status(std::string_view)> response_sink(const loop::Job& job, const api::Call& call,
+                                                      http::Headers headers) {
+  return [&job, &call, headers = std::move(headers),
+          lent = std::make_shared<http::LentSocket>()](std::string_view chunk) -> Status {
+    if (chunk.empty()) return {};
+    if (!lent->socket) {
+      ES_TRY(*lent, begin_response(job, call.responder, headers));
+    }
+    const os::BlockingSocket client(lent->socket.get(), milliseconds(lent->timeout_ms),
+                                    &job.cancellation());
+    const Status sent =
+        lent->is_chunked ? client.write_framed(fmt::format("{:x}\r\n", chunk.size()), chunk, "\r\n")
+                         : client.write(chunk);
+    return sent.ok() || sent.error().code != Errc::kUnavailable ? sent : client_gone();
+  };
 }
 
 void finish_archive(const api::Call& call, const Status& sent) {

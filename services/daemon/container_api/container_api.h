@@ -55,9 +55,10 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 // that has ended.
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive);
-// Sends the next part of any such response. `headers` are used for the first.
-Status send_chunk(const loop::Job& job, const api::Call& call, const http::Headers& headers,
-                  std::string_view chunk);
+// Returns a function that sends the next part of any such response, on the job's thread. The first
+// part begins the response. Both arguments outlive it.
+std::function<Status(std::string_view)> response_sink(const loop::Job& job, const api::Call& call,
+                                                      http::Headers headers);
 void finish_archive(const api::Call& call, const Status& sent);
 // Passes the body of the request to `work`, which runs as a job.
 using ReadArchive = std::function<Status(const loop::Job&, layers::ByteSource&)>;

@@ -131,9 +131,7 @@ constexpr std::string_view kSnapshotInUse = "snapshot";
 Status export_snapshot(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                        const Volume& volume, const std::string& directory,
                        mirrors::Writers& tasks) {
-  const auto sink = [&](std::string_view chunk) {
-    return send_chunk(job, *call, {{"Content-Type", "application/octet-stream"}}, chunk);
-  };
+  const auto sink = response_sink(job, *call, {{"Content-Type", "application/octet-stream"}});
   mirrors::SnapshotSender sender(sink, {}, {transfer.data_path + "/.."}, job.cancellation());
   const auto send = [&]() -> Status {
     ES_CHECK(sender.add_volume(volume.name, directory));

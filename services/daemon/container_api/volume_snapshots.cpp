@@ -176,9 +176,7 @@ Status send_snapshot(const loop::Job& job, const CallPtr& call, SnapshotPlan pla
     plan.pass_time = os::steady_now();
     ES_CHECK(request_pass(job, *call, plan.volumes.front()));
   }
-  const auto sink = [&](std::string_view chunk) {
-    return send_chunk(job, *call, {{"Content-Type", "application/octet-stream"}}, chunk);
-  };
+  const auto sink = response_sink(job, *call, {{"Content-Type", "application/octet-stream"}});
   if (!plan.node.empty()) return forward_snapshot(job, *call, plan, body, sink);
   ES_TRY(mirrors::BaseIndexes bases, mirrors::read_base_indexes(body, plan.volumes, plan.host));
   mirrors::SnapshotSender sender(sink, std::move(bases), plan.host, job.cancellation());

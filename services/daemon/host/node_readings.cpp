@@ -58,12 +58,10 @@ std::vector<std::string> registry_digests_of(const images::LocalImages& images, 
 }
 
 wire::TaskReadings read_task(const cgroup::Tree& cgroups, TaskId task) {
-  cgroup::Usage used = cgroups.usage(task.to_string());
+  const cgroup::Usage used = cgroups.usage(task.to_string());
   wire::TaskReadings readings{task, {}, {}};
   if (used.cpu_ns > 0) readings.cpu_ns = used.cpu_ns;
-  if (used.memory_bytes > 0)
-    readings.memory_bytes =
-        std::max<int64_t>(used.memory_bytes - used.memory_stat["inactive_file"], 0);
+  if (used.memory_bytes > 0) readings.memory_bytes = used.working_set_bytes();
   return readings;
 }
 
@@ -120,6 +118,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   node.time.add_readings(readings);
   readings.board = node.host.read_board();
   readings.settings_errors = node.host.settings_check().errors(node.settings.config_file);
+  readings.updates = node.host.settings_check().updates();
   readings.report_error = os::read_small_file(config::report_error_in(node.settings.run_dir),
                                               wire::kMaxReadingsErrorBytes)
                               .value_or("");

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include "core/base/printable.h"
-#include "core/wire/readings.h"
 #include "platform/linux/runtime/user_database.h"
 #include "services/shared/config/config_file.h"
 
@@ -21,6 +20,9 @@ const std::vector<std::string>& SettingsCheck::errors(const std::string& path) {
   if (!settings.socket_group.empty() && !runtime::find_host_group(settings.socket_group))
     problems->push_back({"its group is not in /etc/group; create it, and restart the daemon"});
   stamp_ = stamp;
+  updates_ = {!settings.bundle_keys.empty() || !settings.root_key.empty(),
+              settings.allows_usb_bundles, !settings.bundle_urls.empty(),
+              !settings.report_url.empty()};
   errors_.clear();
   for (const auto& [stops, effect] :
        {std::pair(Stops::kDaemon, " (the daemon will not start again)"),

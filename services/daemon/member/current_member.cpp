@@ -113,7 +113,7 @@ std::unique_ptr<api::LogStream> CurrentMember::fetch_logs(
 void CurrentMember::open_stream(NodeId node, const wire::StreamTarget& target,
                                 StreamRelay::OnAnswer on_answer) {
   if (member_)
-    member_->streams().open(node, target, std::move(on_answer));
+    member_->open_stream(node, target, std::move(on_answer));
   else
     on_answer(membership::not_in_swarm());
 }

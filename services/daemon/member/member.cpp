@@ -14,7 +14,11 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
     : ports_(std::move(ports)),
       options_(std::move(options)),
       clock_(ports_.loop, [this] { driver_->wake(); }),
-      transport_(ports_.loop, ports_.log.with_component("transport")),
+      transport_(ports_.loop, ports_.log.with_component("transport"),
+                 [this](transport::DirectConnection connection) {
+                   streams_.take_connection(connection);
+                   mirrors_.streams().take_connection(connection);
+                 }),
       signer_(
           std::move(identity),
           [this](const auto& renewed) { return ports_.vault.save_identity(renewed); }, ports_.post,
@@ -29,7 +33,9 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
                },
            .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; },
            .connect = ports_.connect_stream,
-           .send_log = [this](const wire::LogRequest& request) { return send_log(request); }}),
+           .send_log = [this](const wire::LogRequest& request) { return send_log(request); },
+           .dial = std::bind_front(&PeerTransport::dial_direct, &transport_),
+           .post = ports_.post}),
       log_saver_({ports_.loop, logs_.saved(), streams_,
                   [this]() -> const node::LocalNode& { return node(); },
                   [this](TaskId task) { return ports_.runtime.log_directory(task); }}) {}
@@ -49,6 +55,17 @@ std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequ
   const auto find_saved = [this, task = request.task] { return logs_.saved().find(task); };
   return LogReceiver::open(streams_, node, request,
                            with_saved_log(request, find_saved, std::move(on_batch)));
+}
+
+void Member::open_stream(NodeId other, const wire::StreamTarget& target,
+                         StreamRelay::OnAnswer on_answer) {
+  if (!std::holds_alternative<wire::StickOffer>(target))
+    return streams_.open(other, target, std::move(on_answer));
+  other = node().leader().value_or(NodeId());
+  for (const wire::ManagerAddress& manager : node().managers()) {
+    if (other.empty() || node().liveness(other) == NodeState::kDown) other = manager.node;
+  }
+  mirrors_.streams().open(other, target, std::move(on_answer));
 }
 
 Status Member::start(const ports::Loaded& loaded,
@@ -117,6 +134,16 @@ void Member::describe(const crypto::NodeIdentity& identity) {
   hash.add(identity.key().to_pem().view());
   options_.node.description.tunnel_key =
       ports_.use_tunnel_key(crypto::Secret(crypto::view(hash.finish())));
+}
+
+std::map<TaskId, ReadingsRecorder::TaskUse> Member::read_task_use() const {
+  std::map<TaskId, ReadingsRecorder::TaskUse> tasks;
+  for (const auto& [id, local] : node().agent().tasks()) {
+    if (!container_runs(local.status)) continue;
+    const cgroup::Usage used = ports_.runtime.cgroups().usage(id.to_string());
+    tasks[id] = {local.task.service_name, used.cpu_ns, used.working_set_bytes()};
+  }
+  return tasks;
 }
 
 void Member::scan_paths(std::vector<std::string> paths) {

@@ -91,7 +91,8 @@ class Member final : private driver::Host {
   // See LogReceiver::open() and with_saved_log().
   std::shared_ptr<LogReceiver> fetch_logs(NodeId node, const wire::LogRequest& request,
                                           LogReceiver::OnBatch on_batch);
-  StreamRelay& streams() { return streams_; }
+  // See api::ClusterBackend::open_stream().
+  void open_stream(NodeId other, const wire::StreamTarget& target, StreamRelay::OnAnswer on_answer);
   Duration time_without_leader() const {
     return node().leader() ? Duration()
                            : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
@@ -112,6 +113,7 @@ class Member final : private driver::Host {
   Status use_identity(const crypto::NodeIdentity& renewed);
   Result<StreamRelay::Endpoint> send_log(const wire::LogRequest& request);
   void describe(const crypto::NodeIdentity& identity);
+  std::map<TaskId, ReadingsRecorder::TaskUse> read_task_use() const;
 
   void log(LogRecord record) override { ports_.log.write(std::move(record)); }
   void changed(const state::Event& change) override {
@@ -126,7 +128,7 @@ class Member final : private driver::Host {
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override {
     streams_.peer_lost(peer);
-    mirrors_.peer_lost(peer);
+    mirrors_.streams().peer_lost(peer);
     ports_.image_distribution.exchange().peer_lost(peer);
   }
   void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
@@ -149,8 +151,11 @@ class Member final : private driver::Host {
        [this](NodeId to, const driver::Envelope& envelope, const SocketAddress& at) {
          return driver_->send_out_of_band(to, envelope, at);
        },
-       ports_.log.with_component("volumes")}};
-  ReadingsRecorder recorder_{ports_.loop, [this] { return ports_.read_node(false); }};
+       ports_.log.with_component("volumes"),
+       std::bind_front(&PeerTransport::dial_direct, &transport_), ports_.post,
+       ports_.connect_stream}};
+  ReadingsRecorder recorder_{ports_.loop, [this] { return ports_.read_node(false); },
+                             [this] { return read_task_use(); }};
   ReadingsCollector readings_{
       {ports_.loop, ports_.read_node,
        [this](NodeId to, const driver::Envelope& envelope) {

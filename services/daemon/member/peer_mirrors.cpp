@@ -29,13 +29,18 @@ PeerMirrors::PeerMirrors(Ports ports)
            .is_down =
                [this](NodeId one) { return ports_.node().liveness(one) == NodeState::kDown; },
            .connect =
-               [this](NodeId from, const wire::StreamTarget& target, Done<os::FileHandle> done) {
+               [this](NodeId from, const wire::StreamTarget& target,
+                      Done<StreamRelay::Accepted> done) {
+                 if (std::holds_alternative<wire::StickOffer>(target))
+                   return ports_.connect_stick(from, target, std::move(done));
                  const auto* mirror = std::get_if<VolumeMirrorId>(&target);
-                 done(mirror != nullptr ? local_.accept(from, *mirror)
+                 done(mirror != nullptr ? StreamRelay::reaching(local_.accept(from, *mirror))
                                         : invalid("a pass must name its mirror"));
                },
            // The answer may wait behind other passes on a slow link, and no person waits for it.
-           .answer_timeout = seconds(16)}),
+           .answer_timeout = seconds(16),
+           .dial = ports_.dial,
+           .post = ports_.post}),
       local_({ports_.loop, ports_.volumes, ports_.freezer, ports_.self,
               std::bind_front(&PeerMirrors::connect, this), ports_.log}) {}
 

@@ -21,13 +21,16 @@ class PeerMirrors {
     std::function<const node::LocalNode&()> node;
     std::function<Status(NodeId, const driver::Envelope&, const SocketAddress&)> send;
     Logger log;
+    std::function<void(NodeId, uint64_t ticket)> dial;
+    loop::Post post;
+    StreamRelay::Connect connect_stick;  // Workers open no other stream, so they share this relay.
   };
 
   explicit PeerMirrors(Ports ports);
 
   mirrors::LocalMirrors& local() { return local_; }
   void receive(NodeId from, const wire::PassStream& stream);
-  void peer_lost(NodeId node) { streams_.peer_lost(node); }
+  StreamRelay& streams() { return streams_; }
 
  private:
   Status send(NodeId to, const driver::Envelope& envelope) const;

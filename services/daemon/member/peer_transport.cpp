@@ -6,11 +6,14 @@
 
 namespace es::daemon {
 
-PeerTransport::PeerTransport(loop::Loop& loop, Logger log)
-    : loop_(loop), log_(std::move(log)), links_(loop, {}, link_callbacks(), log_) {}
+PeerTransport::PeerTransport(loop::Loop& loop, Logger log, OnDirect on_direct)
+    : loop_(loop),
+      log_(std::move(log)),
+      links_(loop, {}, link_callbacks(std::move(on_direct)), log_) {}
 
-transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
+transport::PeerLinks::Callbacks PeerTransport::link_callbacks(OnDirect on_direct) {
   transport::PeerLinks::Callbacks callbacks;
+  callbacks.on_direct = std::move(on_direct);
   callbacks.on_message = [this](const PeerIdentity& from, transport::Channel,
                                 std::string_view payload) { listener_->on_message(from, payload); };
   callbacks.on_down = [this](NodeId node, transport::Channel channel,

@@ -20,7 +20,9 @@ namespace es::daemon {
 
 class PeerTransport final : public ports::Transport {
  public:
-  PeerTransport(loop::Loop& loop, Logger log);
+  using OnDirect = std::function<void(transport::DirectConnection)>;
+
+  PeerTransport(loop::Loop& loop, Logger log, OnDirect on_direct = {});
 
   // Starts to call `listener`, which outlives this object. `listen` is the control port; gossip
   // uses the same address. Errors: kIo (a port is in use, or this machine does not have the
@@ -44,6 +46,8 @@ class PeerTransport final : public ports::Transport {
   void serve_discovery(Managers managers) override;
   void discover_managers() override;
 
+  void dial_direct(NodeId node, uint64_t ticket) { links_.dial_direct(node, ticket); }
+
   // Where else than at `advertised` the control port can be reached.
   std::vector<SocketAddress> other_addresses(const SocketAddress& advertised) const;
   const transport::PeerLinks& links() const { return links_; }
@@ -51,7 +55,7 @@ class PeerTransport final : public ports::Transport {
   const transport::GossipSocket& gossip_socket() const { return *gossip_; }
 
  private:
-  transport::PeerLinks::Callbacks link_callbacks();
+  transport::PeerLinks::Callbacks link_callbacks(OnDirect on_direct);
 
   loop::Loop& loop_;
   Logger log_;

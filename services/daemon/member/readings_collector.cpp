@@ -81,8 +81,10 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   }
   readings.mirrors.resize(std::min(readings.mirrors.size(), 2 * kMaxVolumesPerNode));
   for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
-  if (readings.history)
-    readings.history->age_ns = std::clamp<int64_t>(readings.history->age_ns, 0, hours(24).ns);
+  if (auto& history = readings.history) {
+    history->age_ns = std::clamp<int64_t>(history->age_ns, 0, hours(24).ns);
+    history->services.resize(std::min(history->services.size(), wire::kMaxSampledServices));
+  }
   return readings;
 }
 
@@ -116,7 +118,9 @@ ReadingsCollector::Collection* ReadingsCollector::add(const std::vector<NodeId>&
                                                       bool with_tasks, Duration timeout,
                                                       const Done<wire::ReadingsByNode>& done) {
   if (collections_.size() >= kMaxCollections) return nullptr;
-  const wire::ReadingsRequest request{++last_request_, with_tasks};
+  wire::ReadingsRequest request{++last_request_, with_tasks};
+  if (verdict_.is_own && ports_.loop.now() < verdict_.expires_at)
+    request.is_site_well = verdict_.is_well;
   return &(collections_[request.request] = {ports_.loop.now() + timeout, done, request,
                                             std::vector<NodeId>(nodes.rbegin(), nodes.rend())});
 }
@@ -145,10 +149,22 @@ void ReadingsCollector::collect_history(NodeId node, Duration timeout,
   finish_due();
 }
 
+bool ReadingsCollector::announce(bool is_site_well) {
+  const bool is_news = !verdict_.is_own || is_site_well != this->is_site_well();
+  verdict_ = {is_site_well, ports_.loop.now() + kSiteVerdictTtl, true};
+  return is_news;
+}
+
 void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& request) {
+  if (request.is_site_well)
+    verdict_ = {*request.is_site_well, ports_.loop.now() + kSiteVerdictTtl, false};
   wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
   limit_mirror_texts(reply.readings.mirrors);
-  if (request.with_history && ports_.history) reply.readings.history = ports_.history();
+  // The history alone can take most of a reply.
+  if (request.with_history && ports_.history) {
+    reply.readings.mirrors.clear();
+    reply.readings.history = ports_.history();
+  }
   // After an error, the manager reports that this node did not answer.
   static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());
   if (!request.is_recursive || !ports_.other_nodes) return;

@@ -26,6 +26,9 @@ constexpr Duration kRecursiveRequestTimeout = milliseconds(500);
 // Larger replies are not forwarded, so that they cannot fill the connection that Raft needs.
 constexpr size_t kMaxForwardedReplyBytes = 4'096;
 
+// The leader looks at the site at least once a minute. A verdict outlasts one look that has failed.
+constexpr Duration kSiteVerdictTtl = seconds(150);
+
 class ReadingsCollector {
  public:
   struct Ports {
@@ -49,6 +52,11 @@ class ReadingsCollector {
 
   // The same for one node, whose readings then have their history.
   void collect_history(NodeId node, Duration timeout, Done<wire::ReadingsByNode> done);
+
+  // The leader's next requests tell the others. Returns true if that is news.
+  bool announce(bool is_site_well);
+  // Returns false unless a leader has recently said so.
+  bool is_site_well() const { return verdict_.is_well && ports_.loop.now() < verdict_.expires_at; }
 
   void receive(NodeId from, const wire::ReadingsRequest& request);
   void receive(NodeId from, const wire::ReadingsReply& reply);
@@ -79,6 +87,11 @@ class ReadingsCollector {
   Ports ports_;
   std::map<uint64_t, Collection> collections_;  // by ReadingsRequest::request
   uint64_t last_request_;
+  struct {
+    bool is_well = false;
+    Instant expires_at = {};
+    bool is_own = false;
+  } verdict_;
   loop::Timer timer_;
 };
 

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "platform/linux/dataplane/namespace.h"
-#include "platform/linux/os/socket_pair.h"
 #include "platform/linux/transport/native_address.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/router.h"
@@ -115,7 +114,7 @@ RemoteAccess::RemoteAccess(const Resources& resources, const api::TaskBackend& t
 RemoteAccess::~RemoteAccess() = default;
 
 void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
-                           Done<os::FileHandle> done) {
+                           Done<StreamRelay::Accepted> done) {
   if (is_closing_) return done(unavailable("its daemon is stopping"));
   if (const auto* task = std::get_if<wire::TaskAccess>(&target))
     return connect_task(from, *task, std::move(done));
@@ -128,7 +127,7 @@ void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
 }
 
 void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
-                                Done<os::FileHandle> done) {
+                                Done<StreamRelay::Accepted> done) {
   const std::vector<Task> tasks = tasks_.local_tasks();
   const auto task = std::ranges::find(tasks, target.task, &Task::id);
   if (task == tasks.end() || !container_runs(task->status))
@@ -152,7 +151,8 @@ void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
   done(serve_api(target));
 }
 
-Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::VolumeAccess& target) {
+Result<StreamRelay::Accepted> RemoteAccess::serve_volume(NodeId from,
+                                                         const wire::VolumeAccess& target) {
   ES_CHECK(check_data_name(target.volume));
   if (!node_.settings.allows_remote_exec) {
     log_.warn("remote access refused", {{"volume", target.volume}, {"manager", from}});
@@ -162,27 +162,27 @@ Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::Volum
   return serve_api(target);
 }
 
-Result<os::FileHandle> RemoteAccess::serve_api(const wire::StreamTarget& target) {
-  std::erase_if(sessions_, [](const auto& one) { return one->server().connection_count() == 0; });
-  ES_TRY(os::SocketPair pair, os::socket_pair());
-  sessions_.push_back(std::make_unique<Session>(node_.loop, api_, target));
-  sessions_.back()->server().adopt(std::move(pair.near));
-  return std::move(pair.far);
+StreamRelay::Accepted RemoteAccess::serve_api(const wire::StreamTarget& target) {
+  return StreamRelay::Serve([this, target](os::FileHandle socket) {
+    std::erase_if(sessions_, [](const auto& one) { return one->server().connection_count() == 0; });
+    sessions_.push_back(std::make_unique<Session>(node_.loop, api_, target));
+    sessions_.back()->server().adopt(std::move(socket));
+  });
 }
 
-void RemoteAccess::connect_port(const Task& task, uint16_t port, Done<os::FileHandle> done) {
+void RemoteAccess::connect_port(const Task& task, uint16_t port, Done<StreamRelay::Accepted> done) {
   const runtime::ContainerRuntime* const runtime = node_.containers.runtime();
   if (runtime == nullptr) return done(unavailable("it cannot run containers"));
   auto file = runtime->open_proc_file(task.id, "ns/net");
   if (!file.ok()) return done(file.error());
   std::vector<std::string> ips{"127.0.0.1", "::1"};
   for (const NetworkAddress& one : task.addresses) ips.push_back(ipv4_text(one.address));
-  jobs_.start<os::FileHandle>(
+  jobs_.start<StreamRelay::Accepted>(
       [ips, port, file = std::make_shared<os::FileHandle>(std::move(*file))](
-          const loop::Job&) -> Result<os::FileHandle> {
+          const loop::Job&) -> Result<StreamRelay::Accepted> {
         ES_TRY(const auto inside,
                dataplane::NetworkNamespace::open("/proc/self/fd/" + std::to_string(file->get())));
-        return connect_inside(inside, ips, port);
+        return StreamRelay::reaching(connect_inside(inside, ips, port));
       },
       std::move(done));
 }

@@ -7,6 +7,7 @@
 
 #include "platform/linux/loop/jobs.h"
 #include "services/daemon/resources.h"
+#include "services/daemon/streams/stream_relay.h"
 #include "services/shared/http/server.h"
 
 namespace es::daemon {
@@ -20,7 +21,7 @@ class RemoteAccess {
 
   // See StreamRelay::Connect. Errors: kUnauthorized if the settings forbid it; kConflict if the task
   // does not run here; kUnavailable if nothing listens at the port; kIo.
-  void connect(NodeId from, const wire::StreamTarget& target, Done<os::FileHandle> done);
+  void connect(NodeId from, const wire::StreamTarget& target, Done<StreamRelay::Accepted> done);
   // Drops all clients, and refuses new ones. The loop must run until is_closed().
   void close();
   bool is_closed() const;
@@ -28,10 +29,10 @@ class RemoteAccess {
  private:
   class Session;
 
-  void connect_task(NodeId from, const wire::TaskAccess& target, Done<os::FileHandle> done);
-  Result<os::FileHandle> serve_volume(NodeId from, const wire::VolumeAccess& target);
-  Result<os::FileHandle> serve_api(const wire::StreamTarget& target);
-  void connect_port(const Task& task, uint16_t port, Done<os::FileHandle> done);
+  void connect_task(NodeId from, const wire::TaskAccess& target, Done<StreamRelay::Accepted> done);
+  Result<StreamRelay::Accepted> serve_volume(NodeId from, const wire::VolumeAccess& target);
+  StreamRelay::Accepted serve_api(const wire::StreamTarget& target);
+  void connect_port(const Task& task, uint16_t port, Done<StreamRelay::Accepted> done);
 
   const Resources& node_;
   const api::TaskBackend& tasks_;

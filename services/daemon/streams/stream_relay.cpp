@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "core/identity/node_validation.h"
-#include "services/daemon/streams/relayed_socket.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/socket_pair.h"
 
 namespace es::daemon {
 
@@ -16,6 +17,22 @@ driver::Envelope envelope_of(uint64_t stream, bool is_own, wire::StreamSegment s
                              const std::optional<wire::StreamTarget>& target = {}) {
   if (is_own) return {wire::StreamInput{stream, std::move(segment), target}};
   return {wire::StreamOutput{stream, std::move(segment)}};
+}
+
+// People wait for each byte of a shell or of a forwarded port, so those stay with the control loop.
+bool is_bulk(const wire::StreamTarget& target) {
+  if (const auto* task = std::get_if<wire::TaskAccess>(&target))
+    return task->purpose == wire::StreamPurpose::kCopy;
+  return !std::holds_alternative<wire::LogRequest>(target) &&
+         !std::holds_alternative<UpgradeOrder>(target);
+}
+
+Result<os::FileHandle> socket_of(Result<StreamRelay::Accepted> accepted) {
+  if (!accepted.ok()) return accepted.error();
+  if (auto* const socket = std::get_if<os::FileHandle>(&*accepted)) return std::move(*socket);
+  ES_TRY(os::SocketPair pair, os::socket_pair());
+  std::get<StreamRelay::Serve> (*accepted)(std::move(pair.near));
+  return std::move(pair.far);
 }
 
 }  // namespace
@@ -43,20 +60,46 @@ std::optional<Error> StreamRelay::limit_error(bool is_log) const {
 
 void StreamRelay::open(NodeId node, const wire::StreamTarget& target, OnAnswer on_answer) {
   if (const auto error = limit_error(false)) return static_cast<void>(on_answer(*error));
-  open_endpoint(node, target, true, [this, on_answer = std::move(on_answer)](const Status& status) {
+  if (node == ports_.self && is_bulk(target)) return open_here(target, std::move(on_answer));
+  if (ports_.is_down(node)) return static_cast<void>(on_answer(unavailable("it is down")));
+  const Key key{node, ++last_number_, true};
+  const auto wrap = [this, key,
+                     on_answer = std::move(on_answer)](const Status& status) -> Endpoint {
     os::FileHandle socket = on_answer(status);
-    return socket ? std::make_shared<RelayedSocket>(ports_.loop, std::move(socket)) : nullptr;
-  });
+    return socket ? relay_socket(key, std::move(socket)) : nullptr;
+  };
+  begin(key, target, true, wrap);
+}
+
+void StreamRelay::open_here(const wire::StreamTarget& target, OnAnswer on_answer) {
+  ports_.connect(
+      ports_.self, target, [on_answer = std::move(on_answer)](Result<Accepted> accepted) {
+        const Serve* const serve = accepted.ok() ? std::get_if<Serve>(&*accepted) : nullptr;
+        if (serve == nullptr)
+          on_answer(conflict(accepted.ok() ? "it is this node" : accepted.error().message));
+        else if (os::FileHandle socket = on_answer({}))
+          (*serve)(std::move(socket));
+      });
 }
 
 void StreamRelay::open_endpoint(NodeId node, const wire::StreamTarget& target, bool is_urgent,
                                 std::function<Endpoint(const Status&)> on_answer) {
   if (ports_.is_down(node)) return static_cast<void>(on_answer(unavailable("it is down")));
-  const Key key{node, ++last_number_, true};
+  begin({node, ++last_number_, true}, target, is_urgent, std::move(on_answer));
+}
+
+void StreamRelay::begin(const Key& key, const wire::StreamTarget& target, bool is_urgent,
+                        std::function<Endpoint(const Status&)> on_answer) {
   const Instant now = ports_.loop.now();
   const bool is_log = std::holds_alternative<wire::LogRequest>(target);
   send(key, streams_[key] = Stream{now, now, is_log, is_urgent, std::move(on_answer)}, {}, target);
   reap_timer_.after({});
+}
+
+StreamRelay::Endpoint StreamRelay::relay_socket(const Key& key, os::FileHandle socket) {
+  auto endpoint = std::make_shared<RelayedSocket>(ports_.loop, std::move(socket));
+  streams_.at(key).socket = endpoint.get();
+  return endpoint;
 }
 
 void StreamRelay::receive(NodeId from, const wire::StreamInput& input) {
@@ -79,24 +122,57 @@ void StreamRelay::accept(const Key& key, const wire::StreamTarget& target) {
   const auto* log = ports_.send_log ? std::get_if<wire::LogRequest>(&target) : nullptr;
   if (const auto error = limit_error(log != nullptr)) return refuse(key, error->message);
   const Instant now = ports_.loop.now();
-  streams_[key] =
+  Stream& stream = streams_[key] =
       Stream{.received_at = now, .sent_at = now, .is_log = log != nullptr, .received_segments = 1};
+  if (ports_.dial && is_bulk(target)) stream.ticket = crypto::OsRandom().next();
   reap_timer_.after({});
   if (log != nullptr) return answer(key, ports_.send_log(*log));
-  ports_.connect(
-      key.peer, target, [this, key, alive = std::weak_ptr(alive_)](Result<os::FileHandle> socket) {
-        if (alive.expired()) return;
-        if (!socket.ok()) return answer(key, socket.error());
-        answer(key, Endpoint(std::make_shared<RelayedSocket>(ports_.loop, std::move(*socket))));
-      });
+  ports_.connect(key.peer, target,
+                 [this, key, alive = std::weak_ptr(alive_)](Result<Accepted> accepted) {
+                   if (alive.expired() || !streams_.contains(key) || streams_.at(key).is_over)
+                     return;
+                   Result<os::FileHandle> socket = socket_of(std::move(accepted));
+                   if (!socket.ok()) return answer(key, socket.error());
+                   answer(key, relay_socket(key, std::move(*socket)));
+                 });
 }
 
+// Pre: the stream is not over.
 void StreamRelay::answer(const Key& key, Result<Endpoint> endpoint) {
-  const auto found = streams_.find(key);
-  if (found == streams_.end() || found->second.is_over) return;
-  if (!endpoint.ok()) return reset(key, found->second, endpoint.error());
-  attach(key, found->second, std::move(*endpoint));
-  send(key, found->second, {});
+  Stream& stream = streams_.at(key);
+  if (!endpoint.ok()) return reset(key, stream, endpoint.error());
+  attach(key, stream, std::move(*endpoint));
+  send(key, stream, {.ticket = stream.ticket});
+}
+
+size_t StreamRelay::direct_count() const {
+  return static_cast<size_t>(std::ranges::count_if(streams_, [](const auto& one) {
+    return one.second.socket != nullptr && one.second.socket->has_connection();
+  }));
+}
+
+// If the dial fails, the stream stays where it is.
+void StreamRelay::count_bytes(const Key& key, Stream& stream, size_t size_bytes) {
+  stream.relayed_bytes += size_bytes;
+  if (!key.is_own || stream.ticket == 0 || stream.has_dialed ||
+      stream.relayed_bytes < kDirectAfterBytes || direct_count() >= kMaxDirectConnections)
+    return;
+  stream.has_dialed = true;
+  ports_.dial(key.peer, stream.ticket);
+}
+
+// The stream was authorized when it was opened, and its end closes the connection.
+void StreamRelay::take_connection(transport::DirectConnection& connection) {
+  const auto found = std::ranges::find_if(streams_, [&](const auto& one) {
+    const auto& [key, stream] = one;
+    return key.peer == connection.peer && key.is_own == connection.is_dialed &&
+           stream.ticket == connection.ticket && stream.socket != nullptr && !stream.is_over;
+  });
+  if (found == streams_.end() || !connection.socket) return;
+  found->second.ticket = 0;
+  // The side that has dialed must follow, because the other one may have moved.
+  if (connection.is_dialed || direct_count() < kMaxDirectConnections)
+    found->second.socket->take_connection(std::move(connection), pumps_);
 }
 
 void StreamRelay::attach(const Key& key, Stream& stream, Endpoint endpoint) {
@@ -126,11 +202,13 @@ void StreamRelay::on_segment(const Key& key, const wire::StreamSegment& segment)
   if (segment.sequence != stream.received_segments++)
     return reset(key, stream, unavailable("a part of the stream was lost"));
   if (stream.on_answer) {
+    if (ports_.dial) stream.ticket = segment.ticket;
     if (Endpoint endpoint = std::exchange(stream.on_answer, nullptr)({}))
       attach(key, stream, std::move(endpoint));
   }
   if (!stream.endpoint || !stream.endpoint->receive(segment))
-    reset(key, stream, unavailable("the stream was given up"));
+    return reset(key, stream, unavailable("the stream was given up"));
+  count_bytes(key, stream, segment.data.size());
 }
 
 void StreamRelay::send(const Key& key, Stream& stream, wire::StreamSegment segment,
@@ -138,6 +216,7 @@ void StreamRelay::send(const Key& key, Stream& stream, wire::StreamSegment segme
   if (stream.is_over) return;
   segment.sequence = stream.sent_segments++;
   stream.sent_at = ports_.loop.now();
+  count_bytes(key, stream, segment.data.size());
   stream.unsent.push_back(envelope_of(key.number, key.is_own, std::move(segment), target));
   flush(key, stream);
 }

@@ -1,18 +1,21 @@
 #pragma once
 // StreamRelay: carries streams between an endpoint on this node and an endpoint on another, over the
 // links between the nodes (core/wire/task_stream.h). It opens streams, and accepts those of others.
+// The data of volumes, backups and `cp` moves to a direct connection once there is much of it.
 
 #include <compare>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <variant>
 #include <vector>
 
 #include "core/base/done.h"
 #include "core/driver/envelope.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/os/file_handle.h"
+#include "services/daemon/streams/relayed_socket.h"
 #include "services/daemon/streams/stream_endpoint.h"
 
 namespace es::daemon {
@@ -24,11 +27,20 @@ constexpr size_t kMaxTaskStreams = 128;
 // merges logs opens up to 64.
 constexpr size_t kMaxLogStreams = 256;
 
+// A stream gets a direct connection after so many bytes, which cost a Pi as much as the handshake.
+constexpr uint64_t kDirectAfterBytes = 1 << 20;
+// Each has a thread, and 0.4 MB of buffers. Further streams stay on the link.
+constexpr size_t kMaxDirectConnections = 8;
+
 class StreamRelay {
  public:
   using Endpoint = std::shared_ptr<StreamEndpoint>;
-  // Returns the socket for a stream that `from` has opened.
-  using Connect = std::function<void(NodeId from, const wire::StreamTarget&, Done<os::FileHandle>)>;
+  // Serves a stream on the socket that it gets. A client on the same node thus needs no relay.
+  using Serve = std::function<void(os::FileHandle)>;
+  // This is what a stream reaches: a connected socket, or a server.
+  using Accepted = std::variant<os::FileHandle, Serve>;
+  // Answers a stream that `from` has opened.
+  using Connect = std::function<void(NodeId from, const wire::StreamTarget&, Done<Accepted>)>;
   // See api::ClusterBackend::open_stream().
   using OnAnswer = std::function<os::FileHandle(const Status&)>;
 
@@ -45,7 +57,14 @@ class StreamRelay {
     Duration keepalive_interval = seconds(10);
     // Returns the endpoint for a request for logs. If it is empty, `connect` gets such requests.
     std::function<Result<Endpoint>(const wire::LogRequest&)> send_log = {};
+    // Dials a direct connection, for take_connection(). Without these two, all data stays on the link.
+    std::function<void(NodeId, uint64_t ticket)> dial = {};
+    loop::Post post = {};
   };
+
+  static Result<Accepted> reaching(Result<os::FileHandle> socket) {
+    return socket.ok() ? Result<Accepted>(Accepted(std::move(*socket))) : socket.error();
+  }
 
   explicit StreamRelay(Ports ports);
   ~StreamRelay();  // fails the streams that this node has opened, and closes the others
@@ -61,6 +80,8 @@ class StreamRelay {
   void receive(NodeId from, const wire::StreamInput& input);
   void receive(NodeId from, const wire::StreamOutput& output);
   void peer_lost(NodeId node);
+  // Moves the connection away if a stream with its peer has its ticket.
+  void take_connection(transport::DirectConnection& connection);
 
  private:
   struct Key {
@@ -80,13 +101,23 @@ class StreamRelay {
     std::vector<driver::Envelope> unsent = {};
     uint64_t sent_segments = 0;
     uint64_t received_segments = 0;
+    RelayedSocket* socket = nullptr;  // the endpoint, if it is one
+    uint64_t ticket = 0;              // until it is used
+    uint64_t relayed_bytes = 0;
+    bool has_dialed = false;
     bool is_over = false;  // nothing more is sent or received; the socket may still be written
 
     bool has_ended() const { return endpoint && endpoint->has_ended() && unsent.empty(); }
   };
 
   std::optional<Error> limit_error(bool is_log) const;
+  void open_here(const wire::StreamTarget& target, OnAnswer on_answer);
+  void begin(const Key& key, const wire::StreamTarget& target, bool is_urgent,
+             std::function<Endpoint(const Status&)> on_answer);
+  Endpoint relay_socket(const Key& key, os::FileHandle socket);
   void accept(const Key& key, const wire::StreamTarget& target);
+  size_t direct_count() const;
+  void count_bytes(const Key& key, Stream& stream, size_t size_bytes);
   void answer(const Key& key, Result<Endpoint> endpoint);
   void attach(const Key& key, Stream& stream, Endpoint endpoint);
   void on_segment(const Key& key, const wire::StreamSegment& segment);
@@ -102,6 +133,7 @@ class StreamRelay {
   void reap_streams();
 
   Ports ports_;
+  loop::Jobs pumps_{ports_.post, kMaxTaskStreams};  // no job may wait for another one
   // Only reap_streams() erases, so a reference stays valid during all callbacks.
   std::map<Key, Stream> streams_;
   std::map<NodeId, Instant> heard_at_;  // when the peers of `streams_` have last sent a segment

@@ -8,7 +8,7 @@
 #include "core/wire/codec.h"
 #include "platform/linux/os/message_socket.h"
 #include "services/client/backup/backup_source.h"
-#include "services/client/backup/read_ahead.h"
+#include "services/client/backup/stored_files.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/exit_code.h"
 #include "services/client/engine/upgrade.h"
@@ -22,8 +22,6 @@ constexpr Duration kDestinationTimeout = minutes(10);
 // The texts of a run are stored with the schedule, on the cards of all managers.
 constexpr size_t kMaxRunTextBytes = 1'000;
 constexpr size_t kMaxRunWarningBytes = 4'000;  // They have a line for each mount that is left out.
-
-constexpr size_t kMaxReadAheadBytes = 4 << 20;
 
 // Bounds BackupRun::directories, which is in the cluster's row.
 constexpr size_t kMaxListedDirectories = 128;
@@ -77,17 +75,18 @@ class ScheduledRun {
   }
 
  private:
-  Status send(const wire::BackupRequest& request) const {
+  Status send(const wire::BackupRequest& request) {
+    ES_CHECK(files_.settle());
     return node_.send(wire::encode(request));
   }
 
   // The node must not choose the cost, which would be memory of a manager.
-  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base, const FileKey& key = {}) const {
+  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base, const FileKey& key = {}) {
     const auto request = [is_base](uint64_t offset, uint64_t size_bytes) {
       return wire::encode<wire::BackupRequest>(wire::BackupRead{is_base, offset, size_bytes});
     };
-    const ReadAhead file(node_, request, kMaxReadAheadBytes);
-    ES_TRY(auto records, SealedReader::open(file, order_.passphrase, kKeyCost, key));
+    ES_TRY(auto records,
+           SealedReader::open(files_.open(request), order_.passphrase, kKeyCost, key));
     return std::make_shared<BackupReader>(std::move(records));
   }
 
@@ -148,7 +147,7 @@ class ScheduledRun {
   }
 
   // Does what `backup inspect` does, but takes the node's word for the data of the base.
-  Result<std::vector<ListedPart>> verify_stored(const FileKey& key) const {
+  Result<std::vector<ListedPart>> verify_stored(const FileKey& key) {
     ES_TRY(const auto file, open_stored(false, key));
     // The earlier backups have the same passphrase.
     if (file->header() != key.header) return corrupt("it is another backup");
@@ -160,6 +159,7 @@ class ScheduledRun {
   const Console& console_;
   const wire::BackupOrder& order_;
   const os::MessageSocket node_;
+  StoredFiles files_{node_};
   std::shared_ptr<BackupReader> base_;  // both are set for a differential file
   std::optional<BaseName> base_name_;
   std::string storage_warning_;

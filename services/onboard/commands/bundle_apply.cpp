@@ -14,20 +14,11 @@ namespace {
 // A dry run is a part of each upgrade, so a server that is gone must not hold it up for long.
 constexpr Duration kDryRunTimeout = seconds(15);
 
-// The timer runs on every board, so it does not warn of wrong lines each time.
 Status read_apply_settings(const Console& console, const std::string& path,
                            channel::UpdaterOptions& to) {
-  if (!to.is_timer() || path.empty()) {
-    ES_TRY(to.settings, read_settings_leniently(console, path));
-  } else {
-    ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
-    for (const config::ConfigError& problem : problems) {
-      if (problem.stops == config::ConfigError::Stops::kChannels)
-        to.config_error = path + ": " + problem.message;
-    }
-  }
-  to.settings.registries.proxies = registry::Proxies::from_environment();
-  to.settings.registries.resolver = {to.settings.run_dir, to.settings.data_dir};
+  if (to.is_timer() && !path.empty()) return channel::read_timer_settings(path, to);
+  ES_TRY(to.settings, read_settings_leniently(console, path));
+  channel::prepare_requests(to);
   if (to.trigger == updater::Trigger::kDryRun) to.settings.registries.timeout = kDryRunTimeout;
   return {};
 }

@@ -1,6 +1,7 @@
 #include <arpa/inet.h>
 
 #include "core/identity/join_token.h"
+#include "platform/linux/board/network_profiles.h"
 #include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/local_program.h"
@@ -122,6 +123,27 @@ void check_leases(Report& report) {
   }
 }
 
+// The daemon converts what it can at its start, so this names the rest. It is a note, because only a power
+// cut during a boot does harm, and the file may be as its author wants it.
+void check_netplan(Report& report) {
+  if (!report.is_root) return;
+  for (const std::string& path : board::fragile_netplan_files()) {
+    const Status made = report.fixes
+                            ? board::make_profile_durable(path)
+                            : precondition("`edgeswarm doctor --fix` tries to make it durable");
+    if (made.ok())
+      report.findings.push_back(
+          {"netplan", Severity::kFixed, "the profile of " + path + " now outlasts a power cut"});
+    else
+      report.add_note(
+          "netplan",
+          "a power cut during a boot can empty " + path +
+              ", and leave the board without its network; " + made.error().message +
+              (report.fixes ? ", so move it to /etc/NetworkManager/system-connections yourself"
+                            : ""));
+  }
+}
+
 // Returns the managers that the daemon knows or, before it has joined, those in the join token.
 std::vector<SocketAddress> known_managers(const Report& report) {
   if (!is_member(report))
@@ -184,6 +206,7 @@ void check_network(Report& report) {
   check_addresses(report);
   check_dhcp_timeout(report);
   check_wifi(report);
+  check_netplan(report);
   check_leases(report);
   check_managers(report);
   check_nodes(report);

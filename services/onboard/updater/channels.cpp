@@ -7,6 +7,7 @@
 #include <list>
 
 #include "core/base/printable.h"
+#include "core/base/redaction.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
@@ -59,9 +60,11 @@ class ChannelRun {
   const ThisNode node_ = ThisNode::read(engine_, options_);
   const std::string run_dir_ = fleet::run_directory(options_.endpoint, options_.settings);
   const std::string directory_ = run_dir_ + "/channels";
-  const bool takes_sticks_ = options_.settings.allows_usb_bundles && node_.is_manager() &&
-                             !options_.is_local && !options_.is_url_given && !is_dry_run();
-  SiteSticks sticks_{engine_, options_, directory_};
+  const bool wants_sticks_ = options_.settings.allows_usb_bundles && !options_.is_local &&
+                             !options_.is_url_given && !is_dry_run();
+  const bool takes_sticks_ = wants_sticks_ && node_.is_manager();
+  SiteSticks sticks_{engine_, options_, run_dir_};
+  Labels errors_;                    // by channel
   std::list<OpenChannel> channels_;  // Those of the cards come first.
   int exit_code_ = kExitSuccess;
 };
@@ -124,6 +127,8 @@ void ChannelRun::advance(OpenChannel& channel) {
   const std::optional<Status> end = channel.updater->run();
   channel.has_ended = end.has_value();
   if (end) note("bundle " + channel.name + ": ", *end);
+  if (end && !end->ok())
+    errors_[channel.name] = without_url_secrets(redacted(end->error().message));
 }
 
 Status ChannelRun::record_failing_hosts() const {
@@ -136,11 +141,7 @@ Status ChannelRun::record_failing_hosts() const {
 }
 
 Result<int> ChannelRun::run_with_lock() {
-  // A claim names only the node, so a second process here would take it for its own.
-  ES_TRY(const os::FileHandle lock, os::open_file(directory_, O_RDONLY | O_DIRECTORY));
-  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return unavailable(
-        "this node is fetching a bundle already; see `journalctl -u edgeswarm-update`");
+  ES_TRY(const os::FileHandle lock, lock_channels(run_dir_));
   if (takes_sticks_) note("", add_sticks());
   if (channels_.empty() && !options_.is_timer()) {
     if (sticks_.empty())
@@ -164,11 +165,16 @@ Result<int> ChannelRun::run_with_lock() {
     note("", store_channels(node_.data_dir, *rows, has_autolock ? run_dir_ : ""));
   }
   if (!options_.is_url_given) note("", record_failing_hosts());
-  note("", sticks_.write_reports(console_));
+  note("", sticks_.write_reports(console_, errors_));
   return exit_code_;
 }
 
 Result<int> ChannelRun::run() {
+  if (wants_sticks_ && node_.standing == updater::Standing::kWorker) {
+    ES_TRY(const os::FileHandle lock, lock_channels(run_dir_));
+    note("", sticks_.pass_to_manager(console_));
+    if (!sticks_.empty()) return exit_code_;
+  }
   open_channels();
   if (channels_.empty() && !takes_sticks_) return not_found("this node has no channel");
   if (!is_dry_run()) {
@@ -198,6 +204,15 @@ Result<int> check_until_no_stick_is_new(const Console& console, const UpdaterOpt
 }
 
 }  // namespace
+
+// A claim names only the node, so a second process here would take it for its own.
+Result<os::FileHandle> lock_channels(const std::string& run_dir) {
+  ES_CHECK(os::make_directories(run_dir + "/channels", 0700));
+  ES_TRY(os::FileHandle lock, os::open_file(run_dir + "/channels", O_RDONLY | O_DIRECTORY));
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+  return unavailable(
+      "this node is fetching a bundle already; see `journalctl -u edgeswarm-update`");
+}
 
 Result<int> apply_channels(const Console& console, const UpdaterOptions& options) {
   if (!options.is_timer()) return check_channels(console, options);

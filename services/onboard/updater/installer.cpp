@@ -20,6 +20,7 @@
 #include "services/client/progress/release_watch.h"
 #include "services/client/progress/upgrade_progress.h"
 #include "services/onboard/updater/local_upgrade.h"
+#include "services/onboard/updater/repairs.h"
 #include "services/onboard/updater/versions.h"
 #include "services/shared/images/platform_match.h"
 #include "services/shared/upgrade/program_files.h"
@@ -29,6 +30,7 @@ namespace es::client::channel {
 
 updater::Outcome Installer::run(const updater::Install& step) {
   updater::Outcome out;
+  set_author("bundle " + manifest_.name + " " + std::to_string(id_.sequence));
   const Status done = run_stage(step, out);
   if (done.ok()) return out;
   if (source_.kind() == updater::SourceKind::kStick && step.stage != updater::Stage::kPrepare &&
@@ -89,6 +91,8 @@ Status Installer::run_stage(const updater::Install& step, updater::Outcome& out)
       return set_alerts(step.keeps_existing);
     case kSetBackupSchedule:
       return bundles::apply_backup_schedule(console_, engine_, *file_, step.keeps_existing);
+    case kRepairVolumes:
+      return run_repairs(context_, manifest_, id_);
     case kReadStacks: {
       ES_TRY(out.has_stacks, read_stacks());
       return {};

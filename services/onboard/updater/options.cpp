@@ -3,6 +3,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "services/client/console/document.h"
+#include "services/shared/config/config_file.h"
 
 namespace es::client::channel {
 
@@ -23,6 +24,24 @@ updater::Standing standing_in(const Json& info) {
 }
 
 }  // namespace
+
+Status read_timer_settings(const std::string& path, UpdaterOptions& to) {
+  if (!path.empty()) {
+    ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
+    for (const config::ConfigError& problem : problems) {
+      if (problem.stops == config::ConfigError::Stops::kChannels)
+        to.config_error = path + ": " + problem.message;
+    }
+  }
+  prepare_requests(to);
+  return {};
+}
+
+void prepare_requests(UpdaterOptions& options) {
+  config::Settings& settings = options.settings;
+  settings.registries.proxies = registry::Proxies::from_environment();
+  settings.registries.resolver = {settings.run_dir, settings.data_dir};
+}
 
 ThisNode ThisNode::read(EngineClient& engine, const UpdaterOptions& options) {
   const Result<Json> info = engine.get("/info");

@@ -26,6 +26,12 @@ struct UpdaterOptions {
   bool is_timer() const { return trigger == updater::Trigger::kTimer; }
 };
 
+// Reads `to.settings` from edgeswarm.conf at `path`, which may be empty. The timer runs on every board, so it
+// does not warn of wrong lines each time. Errors: those of config::apply_config_file().
+Status read_timer_settings(const std::string& path, UpdaterOptions& to);
+// Sets how the updater reaches servers. The settings must have been read.
+void prepare_requests(UpdaterOptions& options);
+
 struct ThisNode {
   updater::Standing standing = updater::Standing::kNoDaemon;
   Status daemon = {};  // why it does not answer

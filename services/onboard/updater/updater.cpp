@@ -103,6 +103,7 @@ Result<updater::Bundle> Updater::verified_bundle(const BundleSource& source) con
                          .has_stacks = manifest.has(kStack),
                          .has_alerts = manifest.has(kAlerts),
                          .has_backup_schedule = manifest.has(kBackup),
+                         .has_repairs = !manifest.repairs.empty(),
                          .is_delta = manifest.is_delta(),
                          .has_only_upgrade = upgrade::has_only_upgrade(header),
                          .upgrade_contents = upgrade_contents(header),

@@ -5,12 +5,14 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
+#include <sys/file.h>
 #include <cerrno>
 
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/shared/config/settings.h"
 
 namespace es::client::channel {
 
@@ -62,24 +64,30 @@ bool has_exfat_signature(const std::string& device) {
 }  // namespace
 
 Result<std::vector<std::unique_ptr<UsbStick>>> UsbStick::find(const std::string& file_name,
-                                                              const std::string& directory) {
+                                                              const std::string& run_dir) {
   std::vector<std::unique_ptr<UsbStick>> sticks;
   // A new program that continues a command inherits the mounts of the old one.
-  os::DirectoryReader earlier(directory + "/usb.sticks");
+  os::DirectoryReader earlier(run_dir + "/usb.sticks");
   for (const dirent* entry; earlier && (entry = earlier.next()) != nullptr;)
-    UsbStick(entry->d_name, directory).detach();
+    UsbStick(entry->d_name, run_dir).detach();
   const std::set<std::string> devices = unused_usb_devices();
   if (devices.empty()) return sticks;
   // As a slave, the namespace keeps nothing mounted that the daemon unmounts.
   if (unshare(CLONE_NEWNS) != 0 || mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
     return os::os_error("cannot look for a USB stick");
   for (const std::string& device : devices) {
-    std::unique_ptr<UsbStick> stick(new UsbStick(device, directory));
+    std::unique_ptr<UsbStick> stick(new UsbStick(device, run_dir));
     ES_CHECK(os::make_directories(stick->mount_point_, 0700));
-    if (stick->attach(false) && stick->has_file(file_name)) sticks.push_back(std::move(stick));
+    if (!stick->attach(false) || !stick->has_file(file_name)) continue;
+    stick->lock_ = os::FileHandle(
+        open(config::stick_lock_in(run_dir).c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
+    flock(stick->lock_.get(), LOCK_SH);
+    sticks.push_back(std::move(stick));
   }
   return sticks;
 }
+
+bool UsbStick::may_exist() { return !unused_usb_devices().empty(); }
 
 std::set<std::string> UsbStick::insertions() {
   std::set<std::string> all;
@@ -116,12 +124,15 @@ bool UsbStick::attach(bool is_writable) const {
 
 void UsbStick::detach() const { umount2(mount_point_.c_str(), MNT_DETACH); }
 
-Status UsbStick::write(const std::string& file_name, std::string_view bytes) {
+Status UsbStick::write(const std::map<std::string, std::string>& files) {
   detach();
   // Another disk may have the name of the device by now.
   if (insertion_of(device_) != insertion_) return unavailable("the USB stick was pulled");
   if (!attach(true)) return os::os_error("cannot write to the USB stick");
-  const Status written = os::write_file_atomically(path_of(file_name), bytes, 0644);
+  Status written;
+  for (const auto& [name, bytes] : files) {
+    if (written.ok()) written = os::write_file_atomically(path_of(name), bytes, 0644);
+  }
   detach();
   return written;
 }

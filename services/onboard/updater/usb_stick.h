@@ -3,6 +3,7 @@
 // namespace that the calling thread gets for itself, so whatever ends the process leaves no mount
 // behind. It is read-only except during write(), so the stick can be pulled at any other time.
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -10,16 +11,19 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "platform/linux/os/file_handle.h"
 
 namespace es::client::channel {
 
 class UsbStick {
  public:
   // Returns the sticks that have a regular file of this name at their top, mounted below
-  // `directory`. Pre: those of an earlier call are destroyed.
+  // `run_dir`. The board's LED says that it is busy while they exist. Pre: those of an earlier call are destroyed.
   // Errors: kIo.
   static Result<std::vector<std::unique_ptr<UsbStick>>> find(const std::string& file_name,
-                                                             const std::string& directory);
+                                                             const std::string& run_dir);
+  // Returns false if find() would find none, whatever the name.
+  static bool may_exist();
 
   // Returns insertion() for each USB disk and partition, whether it is in use or not.
   static std::set<std::string> insertions();
@@ -35,9 +39,9 @@ class UsbStick {
   // Changes when the stick is plugged in again.
   const std::string& insertion() const { return insertion_; }
 
-  // Replaces a file, and leaves the file system clean and unmounted. Pre: no file of the stick is
+  // Replaces the files, which are given by name, and leaves the file system clean and unmounted. Pre: no file of the stick is
   // open. Errors: kUnavailable if the stick was pulled; kIo.
-  Status write(const std::string& file_name, std::string_view bytes);
+  Status write(const std::map<std::string, std::string>& files);
 
  private:
   UsbStick(std::string device, const std::string& directory);
@@ -48,6 +52,7 @@ class UsbStick {
   const std::string device_;
   const std::string mount_point_;
   const std::string insertion_;
+  os::FileHandle lock_;
 };
 
 }  // namespace es::client::channel

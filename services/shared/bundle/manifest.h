@@ -99,6 +99,7 @@ struct Manifest {
   std::string window = {};
   std::vector<NodeId> removed_nodes = {};  // each only if it is down
   std::string base = {};                   // the title() of the base of a delta bundle
+  std::vector<std::string> repairs = {};   // see VolumeRepair
 
   bool is_delta() const;
   bool has(PartKind kind) const;
@@ -106,13 +107,13 @@ struct Manifest {
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
-  static constexpr auto kFields =
-      field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
-                 field(5, "MinVersion", &Manifest::min_version), field(8, "Site", &Manifest::site),
-                 field(9, "SiteKey", &Manifest::site_key), field(13, "Prune", &Manifest::prunes),
-                 field(14, "URLs", &Manifest::urls), field(15, "Window", &Manifest::window),
-                 field(16, "RemoveNodes", &Manifest::removed_nodes));
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
+      field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
+      field(5, "MinVersion", &Manifest::min_version), field(8, "Site", &Manifest::site),
+      field(9, "SiteKey", &Manifest::site_key), field(13, "Prune", &Manifest::prunes),
+      field(14, "URLs", &Manifest::urls), field(15, "Window", &Manifest::window),
+      field(16, "RemoveNodes", &Manifest::removed_nodes), field(17, "Repairs", &Manifest::repairs));
 };
 
 struct Header {

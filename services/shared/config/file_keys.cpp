@@ -195,6 +195,12 @@ constexpr std::array kFileKeys{
             }},
     Setting{"bundle-url", add_bundle_url},
     Setting{"bundle-usb", set_parsed<&Settings::allows_usb_bundles, parse_yes_or_no>},
+    Setting{"status-led",
+            [](const std::string& text, Settings& to) {
+              return set_if_valid(!text.empty() && !text.starts_with('.') && !text.contains('/'),
+                                  "must be yes, no, or the name of an LED in /sys/class/leds", text,
+                                  to.status_led);
+            }},
     Setting{"bundle-window", set_parsed<&Settings::bundle_window, UpdateWindow::parse>},
     Setting{"report-url",
             [](const std::string& text, Settings& to) {

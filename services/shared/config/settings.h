@@ -32,6 +32,8 @@ inline std::string report_error_in(const std::string& run_dir) { return run_dir 
 inline std::string failing_hosts_in(const std::string& run_dir) {
   return run_dir + "/failing-hosts";
 }
+// Returns the path of the file on which a process has a shared lock while it works with a USB stick.
+inline std::string stick_lock_in(const std::string& run_dir) { return run_dir + "/stick.lock"; }
 // Returns the path of the file in which a manager keeps the URLs that bundles have set.
 inline std::string stored_channels_in(const std::string& data_dir) {
   return data_dir + "/channel-urls";
@@ -100,6 +102,8 @@ struct Settings {
   registry::Settings registries;
   // Upload rate limit for sharing images; 0: none.
   int64_t share_bytes_per_second = 0;
+  // The name of an LED in /sys/class/leds, "yes" or "no". If it is empty, only the card image uses one.
+  std::string status_led;
   bool shortens_card_queues = true;
   std::string card_device;  // a disk that counts as an SD card, such as "sda"; may be empty
   // A file system block (docs/internals/design/consensus.md#the-store).

@@ -69,6 +69,7 @@ void Connection::refuse(int status, std::string_view message) {
 void Connection::close() {
   if (phase_ == Phase::kClosed) return;
   phase_ = Phase::kClosed;
+  if (current_.is_streamed) shutdown(descriptor(), SHUT_RDWR);  // The socket may be lent.
   pipe_.reset();
   timer_.cancel();
   input_retry_.cancel();
@@ -302,6 +303,22 @@ Hijacked Connection::hijack() {
                  std::exchange(input_, {})};
   close();
   return taken;
+}
+
+LentSocket Connection::lend() {
+  ES_ASSERT(current_.is_streamed && queued_bytes() == 0);
+  return {os::FileHandle(fcntl(descriptor(), F_DUPFD_CLOEXEC, 0)), current_.is_chunked,
+          owner_.timeouts().stream_write_ms};
+}
+
+std::optional<uint32_t> Connection::peer_uid() const {
+#ifndef __APPLE__
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (getsockopt(descriptor(), SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid != uid_t(-1))
+    return peer.uid;
+#endif
+  return std::nullopt;
 }
 
 void Connection::pass_input(os::FileHandle to) {

@@ -84,6 +84,8 @@ class Connection final : public Exchange, private RequestParser::Events {
   size_t queued_bytes() const override { return output_.size() + in_flight_bytes_; }
   void pause_body(bool paused) override;
   Hijacked hijack() override;
+  LentSocket lend() override;
+  std::optional<uint32_t> peer_uid() const override;
   void pass_input(os::FileHandle to) override;
   int descriptor() const;
 

@@ -43,6 +43,9 @@ Result<std::string> percent_decode(std::string_view text, bool in_query);
 // Encodes all but unreserved characters. Keeps '/' if `keep_slash` is set.
 std::string percent_encode(std::string_view text, bool keep_slash = false);
 
+// With this header, our client says who gives a command. Its value is percent-encoded.
+constexpr const char* kAuthorHeader = "Edgeswarm-Author";
+
 struct Request {
   std::string method;
   Target target;

@@ -5,8 +5,10 @@
 // status 500.
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "platform/linux/os/file_handle.h"
@@ -18,6 +20,13 @@ namespace es::http {
 struct Hijacked {
   os::FileHandle socket;  // does not block; empty: the client is gone
   std::string input;      // what has arrived after the request
+};
+
+// The socket of a streamed response, on which another thread writes the body.
+struct LentSocket {
+  os::FileHandle socket;  // does not block; empty: the client is gone
+  bool is_chunked = false;
+  int64_t timeout_ms = 0;  // for a client that does not read
 };
 
 // Receives a response. Implemented by connections and tests.
@@ -32,6 +41,8 @@ class Exchange {
   virtual size_t queued_bytes() const = 0;
   virtual void pause_body(bool paused) = 0;
   virtual Hijacked hijack() { return {}; }
+  virtual LentSocket lend() { return {}; }
+  virtual std::optional<uint32_t> peer_uid() const { return std::nullopt; }
   virtual void pass_input(os::FileHandle) {}
 };
 
@@ -68,10 +79,16 @@ class Responder {
   void abort() const;
   // Takes the connection away from the server, instead of a response.
   Hijacked hijack() const;
+  // Takes the place of write(). Pre: start() was called, and no bytes are queued.
+  LentSocket lend() const { return gone() ? LentSocket() : pending_->exchange->lend(); }
   // Writes all that the client sends after its request to `to`, which must not block, as fast as it
   // is read there.
   void pass_input(os::FileHandle to) const;
 
+  // Returns the user of the client's process, if the system tells it.
+  std::optional<uint32_t> peer_uid() const {
+    return gone() ? std::nullopt : pending_->exchange->peer_uid();
+  }
   bool started() const { return pending_->started; }
   // The response is finished, or the client is gone.
   bool gone() const { return pending_->exchange == nullptr; }

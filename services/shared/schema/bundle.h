@@ -20,13 +20,28 @@ struct ChannelOverview {
   BundleOutcome outcome = BundleOutcome::kNone;  // of the last bundle
   std::string cause = {};                        // why it waits or has failed
   uint64_t key_list = 0;  // the version of the list in the bundle that runs; 0: none
+  std::vector<RepairRecord> repairs = {};  // the oldest first
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &ChannelOverview::name), field(2, "Sequence", &ChannelOverview::sequence),
       field(3, "Digest", &ChannelOverview::digest),
       field(4, "LastSequence", &ChannelOverview::last_sequence),
       field(5, "Outcome", &ChannelOverview::outcome), field(6, "Cause", &ChannelOverview::cause),
-      field(7, "KeyList", &ChannelOverview::key_list));
+      field(7, "KeyList", &ChannelOverview::key_list),
+      field(8, "Repairs", &ChannelOverview::repairs));
+};
+
+// GET /channels/volumes returns a list of these, one for each copy that tasks use.
+struct ReportedVolume {
+  std::string name;  // with the mark that `bundle create --repair` needs: "shop_db@3fa9c1.1.0.7e"
+  std::string node;  // the host name of its board
+  bool is_stranded = false;  // that board is down, or lacks it
+  std::string mirror = {};   // the host name of a board with a complete mirror
+
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &ReportedVolume::name), field(2, "Node", &ReportedVolume::node),
+                 field(3, "Stranded", &ReportedVolume::is_stranded),
+                 field(4, "Mirror", &ReportedVolume::mirror));
 };
 
 // Why the cluster does not run the bundle of a channel.
@@ -35,7 +50,8 @@ struct BundleReport {
   // `failed`: the cluster has tried the bundle. `refused`: a manager does not accept the file.
   // `unreachable`: many attempts in a row have not come to an end. `pending`: the first board of a
   // site has not applied its bundle yet. `waiting`: the site lacks something, and tries again.
-  // `node kept`: a node that the bundle should remove was not down.
+  // `node kept`: a node that the bundle should remove was not down. `not repaired`: one of its
+  // repairs was refused, or has failed.
   BundleFault fault = BundleFault::kFailed;
   std::string cause;
   std::string node;  // the host name of the manager that reports it

@@ -111,6 +111,7 @@ struct NodeOverview {
   bool is_rebooting = false;         // it has a new system on trial
   bool is_shut_down = false;         // it has announced a shutdown, and has not returned
   bool is_succeeded = false;         // a spare has taken its name
+  bool is_spare = false;             // it takes the name that it wants once its namesake is down
   bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
   std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
@@ -151,7 +152,7 @@ struct NodeOverview {
       field(26, "ShutDown", &NodeOverview::is_shut_down),
       field(29, "LacksKeyList", &NodeOverview::lacks_key_list),
       field(35, "WantedName", &NodeOverview::wanted_name),
-      field(36, "Encrypts", &NodeOverview::encrypts),
+      field(70, "Spare", &NodeOverview::is_spare), field(36, "Encrypts", &NodeOverview::encrypts),
       field(37, "LostWireGuard", &NodeOverview::has_lost_wireguard),
       field(38, "HasClusterSecrets", &NodeOverview::has_cluster_secrets),
       field(39, "Succeeded", &NodeOverview::is_succeeded));
@@ -234,6 +235,7 @@ struct ServiceOverview {
   std::optional<std::string> missing_device;
   std::vector<PortOverview> ports = {};
   int64_t reserved_memory_bytes = 0;  // by each task
+  int64_t reserved_cpu_nano = 0;      // likewise
   bool is_suspended = false;          // it is stopped, or a step that a rollback has passed
   // A node that is not ready, and on which a slot or a dependency of the service has last run.
   std::optional<NodeId> lost_node = {};
@@ -261,6 +263,7 @@ struct ServiceOverview {
       field(18, "MissingDevice", &ServiceOverview::missing_device),
       field(19, "Ports", &ServiceOverview::ports),
       field(20, "ReservedMemoryBytes", &ServiceOverview::reserved_memory_bytes),
+      field(70, "ReservedNanoCPUs", &ServiceOverview::reserved_cpu_nano),
       field(21, "Suspended", &ServiceOverview::is_suspended),
       field(22, "LostNodeID", &ServiceOverview::lost_node),
       field(23, "Held", &ServiceOverview::held), field(24, "Stack", &ServiceOverview::stack),

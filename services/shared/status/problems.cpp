@@ -188,6 +188,9 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
   else if (bundle.fault == BundleFault::kNodeKept)
     found.warn("bundle-kept-node", bundle.cause,
                "check the ID of --remove-node, and publish a new bundle");
+  else if (bundle.fault == BundleFault::kNotRepaired)
+    found.warn("bundle-not-repaired", bundle.cause,
+               "if it is still needed, make a bundle with the marks of a new report");
   else if (bundle.fault == BundleFault::kPending)
     found.warn("site-pending", bundle.node + " has not completed the site: " + bundle.cause,
                "on " + bundle.node + ": journalctl -u edgeswarm-site");

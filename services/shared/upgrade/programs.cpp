@@ -62,8 +62,8 @@ std::weak_ordering compare_builds(std::string_view version, std::optional<WallTi
 
 std::optional<uint32_t> feature_level_of_program(std::string_view program) {
   // Volatile, so that the whole text is in this program's file, too.
-  static const char* const volatile own_text = "edgeswarm feature level: 14";
-  static_assert(kFeatureLevel == 14, "change the text above");
+  static const char* const volatile own_text = "edgeswarm feature level: 15";
+  static_assert(kFeatureLevel == 15, "change the text above");
   std::string_view marker = own_text;
   marker = marker.substr(0, marker.rfind(' ') + 1);
   const size_t at = program.find(marker);
@@ -92,7 +92,7 @@ bool has_upgrade(const bundle::Manifest& manifest) {
 
 bool has_only_upgrade(const bundle::Header& header) {
   return header.unknown.empty() && !header.manifest.has_settings() &&
-         check_is_upgrade(header.manifest).ok();
+         header.manifest.repairs.empty() && check_is_upgrade(header.manifest).ok();
 }
 
 Status check_is_upgrade(const bundle::Manifest& manifest) {

@@ -111,6 +111,11 @@ def test_backup_before_a_migration(lab):
     board.es("stack", "rm", "shop")
 
 
+def test_updates(lab, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", f"{lab.directory}/config")
+    assert "bundle-key = " in follow_site_advice(lab["m1"], "updates")
+
+
 def test_alerts(lab):
     board = lab["m1"]
     follow_site_advice(board, "alerts", {"NAME": "team --after 10s", "URL": lab.hooks.url + "/team"})

@@ -131,6 +131,32 @@ def test_ports_memory_and_volumes(lab, page):
     manager.es("service", "rm", "db")
 
 
+def test_use_of_services(lab, page):
+    """The table and the plots name the largest user first, beside its reservation, also on a phone."""
+    lab["m1"].es("service", "create", "-d", "--name", "hog", "--reserve-memory", "32M", "--reserve-cpu", "0.1", "--limit-cpu", "0.2",
+                 "--stop-grace-period", "0s", "busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=48M")
+    page.wait_text("#services", "of 0.10 cores reserved")
+    page.emulate(360, 740, is_phone=True)
+    for reserved in ("32 MiB", "0.10 cores"):
+        wait_for(f"the hog before the others, with {reserved}", lambda: any(
+            re.fullmatch(rf"hog: up to .*, {reserved} reserved \(dashed\)", one) for one in page.text(
+                "#service-plots .legend span:first-child").splitlines()), 60, 0.5)
+    assert page.evaluate("Math.max(...plots[3].graph.rawData_.map(row => row[1] ?? 0))") > 48 << 10
+    assert "There are no readings before" in page.text("#gaps")
+    assert_no_sideways_scrolling(page)
+    keep_picture(page, "services")
+    page.emulate(1280, 900)
+    lab["m1"].es("service", "rm", "hog")
+
+
+def test_lines_of_ended_tasks_have_names(lab, page):
+    lab["m1"].es("service", "create", "--name", "brief", "--mode", "replicated-job", "busybox", "echo", "last words")
+    follow(page, lab["m1"], "brief")
+    page.wait_text("#logs", "last words")
+    page.wait_text("#logs b", "brief")
+    lab["m1"].es("service", "rm", "brief")
+
+
 def test_plots_are_filled_at_the_start(lab):
     """The boards have samples from before the command was started."""
     started_ms = time.time() * 1000
@@ -332,7 +358,7 @@ def test_stack_on_a_phone(lab, page):
     assert_no_sideways_scrolling(page)
     assert page.evaluate("[...byId('services').rows[0].cells].filter(one => one.checkVisibility())"
                          ".map(one => getComputedStyle(one, '::before').content)") == [
-        "none", '"Running: "', '"Ports: "', '"Memory: "', '"Update: "', "none"]
+        "none", '"Running: "', '"Ports: "', '"Memory: "', '"CPU: "', '"Update: "', "none"]
     page.emulate(1280, 900)
     lab["m1"].es("service", "rm", long_name)
     lab["m1"].es("stack", "rm", "green-house")

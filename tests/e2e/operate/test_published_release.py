@@ -79,7 +79,7 @@ def trusted_keys(board):
 
 def test_install_script(lab, laptop):
     laptop.sh(f"unset EDGESWARM_RELEASE_URL; curl -fsSL {lab.url}/latest/download/install.sh | sh")
-    assert laptop.sh(".local/bin/edgeswarm --version") == f"edgeswarm {lab.first.version}"
+    assert laptop.sh(".local/bin/edgeswarm --version").startswith(f"edgeswarm {lab.first.version} (")
 
 
 def test_a_bad_download_changes_no_board(lab, laptop):

@@ -1,4 +1,4 @@
-"""A container sees what it sees on Docker 28.5.2, except for what docs/guide/reference/differences.md lists."""
+"""A container sees what it sees on Docker 28.5.2, except for what docs/internals/formats/container.md lists."""
 import fnmatch
 import json
 import os
@@ -17,8 +17,8 @@ from lib.waiting import wait_for
 
 with open(os.path.join(os.path.dirname(__file__), "docker-28.5.2.json")) as recorded:
     DOCKER = json.load(recorded)
-with open(os.path.join(ROOT, "docs/guide/reference/differences.md")) as page:
-    KNOWN = re.findall("`(.*?)`", " ".join(re.findall(r"^\| (`.*?) \|", page.read().split("## Inside a container\n")[1], re.M)))
+with open(os.path.join(ROOT, "docs/internals/formats/container.md")) as page:
+    KNOWN = re.findall("`(.*?)`", " ".join(re.findall(r"^\| (`.*?) \|", page.read(), re.M)))
 
 
 @pytest.fixture(scope="module")

@@ -238,6 +238,8 @@ TEST_CASE("status finds each kind of problem") {
 
       {R"({"/Bundles/0": {"Name": "shop", "Fault": "node kept", "Cause": "pi-2 is ready"}})",
        "bundle-kept-node", "pi-2 is ready", "--remove-node"},
+      {R"({"/Bundles/0": {"Name": "shop", "Fault": "not repaired", "Cause": "db has moved"}})",
+       "bundle-not-repaired", "db has moved", "new report"},
       {R"({"/Nodes/0/LacksKeyList": true})", "key-list-missing", "revoked key", "root-key"},
       {R"({"/Restoring": true})", "!restore-incomplete"},
       {R"({"/ManagersKept": 3, "/Nodes/1": {"State": "ready", "Readings": {}},

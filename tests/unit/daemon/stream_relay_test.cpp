@@ -32,8 +32,9 @@ struct StreamFixture {
               return Status();
             },
             [this](NodeId one) { return one == down; },
-            [this](NodeId, const wire::StreamTarget&, const Done<os::FileHandle>& done) {
-              done(refusal ? Result<os::FileHandle>(*refusal) : connect_to(task));
+            [this](NodeId, const wire::StreamTarget&, const Done<StreamRelay::Accepted>& done) {
+              done(StreamRelay::reaching(refusal ? Result<os::FileHandle>(*refusal)
+                                                 : connect_to(task)));
             },
             milliseconds(800),
             keepalive_interval};

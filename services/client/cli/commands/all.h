@@ -125,6 +125,7 @@ Result<int> site_key(Call& call);
 Result<int> site_report(Call& call);
 Result<int> site_ls(Call& call);
 Result<int> site_create(Call& call);
+Result<int> site_spare(Call& call);
 Result<int> site_apply(Call& call);
 
 Result<int> bundle_key(Call& call);

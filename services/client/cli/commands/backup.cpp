@@ -27,6 +27,7 @@
 #include "services/client/console/output_file.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/engine_client.h"
+#include "services/client/engine/retired_tokens.h"
 
 namespace es::client::cli {
 
@@ -391,6 +392,10 @@ Result<int> backup_restore(Call& call) {
   };
   ES_TRY(const auto verified, open_with_any(passphrases, verify));
   ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, *verified));
+  if (const auto saved = backup::tables_of(*verified); saved.ok() && saved->cluster()) {
+    note_retired_token(saved->cluster()->join_secrets.worker);
+    note_retired_token(saved->cluster()->join_secrets.manager);
+  }
   return kExitSuccess;
 }
 

@@ -136,6 +136,14 @@ void declare_site_changes(Syntax& syntax, bundle::Manifest& to) {
                  to.removed_nodes.push_back(*id);
                  return {};
                });
+  syntax.value("repair", "COMMAND",
+               "Run once: \"promote VOLUME@MARK\", \"restore latest VOLUME@MARK...\" or \"move "
+               "VOLUME@MARK NODE\", with the marks of the site's report; can be repeated",
+               [&to](const std::string& text) -> Status {
+                 ES_TRY(const VolumeRepair repair, VolumeRepair::parse(text));
+                 to.repairs.push_back(repair.to_string());
+                 return {};
+               });
 }
 
 // The error of a flag would quote its value, and a URL may be secret.
@@ -160,6 +168,8 @@ std::string site_change_lines(const bundle::Manifest& manifest, size_t column) {
   if (!manifest.window.empty()) text += pretty_line(0, "Window", one_line(manifest.window), column);
   for (const NodeId id : manifest.removed_nodes)
     text += pretty_line(0, "Remove", "node " + id.to_string(), column);
+  for (const std::string& repair : manifest.repairs)
+    text += pretty_line(0, "Repair", one_line(repair), column);
   return text;
 }
 
@@ -308,7 +318,7 @@ Result<int> bundle_create(Call& call) {
   if (key_file.empty())
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
   if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty() &&
-      !site.alerts && !site.backup && !manifest.has_settings())
+      !site.alerts && !site.backup && !manifest.has_settings() && manifest.repairs.empty())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
   if (!base_file.empty() && archives.empty() && stacks.files.empty())

@@ -14,6 +14,7 @@
 #include "services/client/cli/commands/all.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/engine_client.h"
+#include "services/client/engine/retired_tokens.h"
 #include "services/client/progress/admission.h"
 #include "services/client/progress/wait.h"
 #include "services/client/spec/values.h"
@@ -202,14 +203,16 @@ Result<int> join_token(Call& call) {
     return syntax.usage_error("\"" + role + "\": must be worker or manager");
 
   EngineClient engine(call.endpoint);
+  const char* const place = role == "worker" ? "/JoinTokens/Worker" : "/JoinTokens/Manager";
   if (rotate) {
+    const std::string old = text_at(engine.get("/swarm").value_or({}), place);
     ES_CHECK(
         update_cluster(engine, {}, role == "worker" ? "rotateWorkerToken" : "rotateManagerToken"));
+    note_retired_token(identity::JoinToken::parse(old).value_or({}).secret);
     if (!quiet) call.console.out("Successfully rotated " + role + " join token.\n\n");
   }
   ES_TRY(const Json swarm, engine.get("/swarm"));
-  const std::string token =
-      text_at(swarm, role == "worker" ? "/JoinTokens/Worker" : "/JoinTokens/Manager");
+  const std::string token = text_at(swarm, place);
   if (token.empty()) {
     return precondition(
         "a socket that is bound read-only (:ro) shows no token; run this command on a manager");

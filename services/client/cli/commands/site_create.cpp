@@ -2,8 +2,6 @@
 
 #include <sys/stat.h>
 
-#include <cstdlib>
-
 #include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/model/floating_address.h"
@@ -12,7 +10,6 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "platform/linux/os/text_file.h"
 #include "services/client/bundles/key_files.h"
 #include "services/client/bundles/least_version.h"
 #include "services/client/bundles/packing.h"
@@ -37,8 +34,6 @@ namespace {
 
 // Must stay below the free space in the boot partition of the card image (toolchains/image).
 constexpr uint64_t kMaxCardBundleBytes = 48 << 20;
-// Leaves room for the lines of a card within the limit of edgeswarm.conf.
-constexpr size_t kMaxSharedSettingsBytes = 16 << 10;
 
 struct SiteRequest {
   std::string name;
@@ -92,26 +87,6 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
               "Add this list of keys, from `bundle key-list`, to the first bundle");
   syntax.text(to.directory, "o,output", "DIR",
               "New directory for the files (default ~/.config/edgeswarm/SITE-cards)");
-}
-
-Status read_ssh_keys(SiteRequest& request) {
-  std::vector<std::string> paths = request.ssh_key_files;
-  const char* const home = std::getenv("HOME");
-  for (const char* type : {"ed25519", "ecdsa", "rsa"}) {
-    if (home == nullptr || !request.ssh_key_files.empty()) break;
-    const std::string path = std::string(home) + "/.ssh/id_" + type + ".pub";
-    if (os::exists(path)) paths.push_back(path);
-  }
-  for (const std::string& path : paths) {
-    ES_TRY(const std::string text, os::read_text_file(path, kMaxSharedSettingsBytes));
-    const std::string key(trimmed(text));
-    config::Settings settings;
-    if (key.find('\n') != key.npos ||
-        !config::apply_config("ssh-key = \"" + key + "\"", settings).empty())
-      return invalid(path + " must have one public key, as ~/.ssh/id_ed25519.pub has");
-    request.plan.ssh_keys.push_back(key);
-  }
-  return {};
 }
 
 Status read_root_key(SiteRequest& request, const crypto::PrivateKey& signing_key) {
@@ -272,13 +247,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   if (request.key_file.empty()) request.key_file = own_directory + "/" + request.name + ".key";
   const std::string public_file = own_directory + "/" + request.name + ".pub";
   ES_CHECK(check_site_is_new(request, public_file));
-  if (!request.settings_file.empty()) {
-    // The encoding is checked with the settings, as on a board, so it does not matter in a comment.
-    ES_TRY(const std::string bytes, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
-    for (const std::string_view line : os::text_lines(bytes))
-      plan.shared_settings.append(line) += '\n';
-  }
-  ES_CHECK(read_ssh_keys(request));
+  ES_CHECK(site::read_shared_files(request.settings_file, request.ssh_key_files, plan));
   // A key that exists is never replaced, because boards may trust it.
   ES_TRY(const crypto::PrivateKey key, os::exists(request.key_file)
                                            ? read_signing_key(request.key_file)
@@ -307,8 +276,10 @@ Status create_site(const Console& console, SiteRequest& request) {
   ES_CHECK(os::write_file_atomically(public_file, recipient.to_string() + "\n", 0644));
   ES_CHECK(add_site_context(request, secret));
   console.out(advice + "\nSwitch the boards on in any order. The current context is now " +
-              request.name + ".\nWhen the site runs, delete " + one_line(request.directory) +
-              ": it has the key of the CA.\nKeep " + one_line(request.key_file) +
+              request.name +
+              ".\nMake spares with `edgeswarm site spare`. When the site runs, delete\n" +
+              one_line(request.directory) + ": it has the key of the CA.\nKeep " +
+              one_line(request.key_file) +
               ", which signs the site's updates.\nMake them with `bundle create --site " +
               one_line(public_file) + "`.\n");
   return {};

@@ -36,4 +36,15 @@ struct SitePlan {
 Result<std::vector<std::string>> card_settings(const SitePlan& plan,
                                                const config::SiteSecret& secret);
 
+// Returns the text for a board that joins, without its token. Errors: as above.
+Result<std::string> joining_settings(const SitePlan& plan, const PlannedBoard& board);
+
+// Returns the text of a spare: that of a card, with this token in the place of all that enrolls the card.
+std::string spare_settings(const std::string& card, const identity::JoinToken& token);
+
+// Fills in plan.shared_settings and plan.ssh_keys. `settings_file` may be empty. Without `ssh_key_files`,
+// the user's own keys count. Errors: kInvalid, kNotFound, kIo.
+Status read_shared_files(const std::string& settings_file,
+                         const std::vector<std::string>& ssh_key_files, SitePlan& plan);
+
 }  // namespace es::client::cli::site

@@ -10,11 +10,14 @@ const MIN_PLOT_MS = 120e3;
 const MAX_SAMPLE_GAP_MS = 150e3;  // samples that are further apart are not joined by a line; the boards keep one a minute
 const MAX_LISTED_PORTS = 6;
 const MAX_PLOTTED_NODES = 8;  // more lines cannot be told apart
+const MAX_PLOTTED_SERVICES = 5;
+const MAX_LISTED_GAPS = 3;
 const MAX_TASKS_OF_CARD = 24;
 const MAX_LOG_LINES = 500;
 const MAX_LOG_LINE_LENGTH = 4096;
 
 let knownNodes = [];  // of the last refresh
+let knownServices = [];
 
 const byId = id => document.getElementById(id);
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
@@ -276,6 +279,17 @@ function memoryCell(status, service) {
   return element('td', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved), sum);
 }
 
+const coresText = millicores => `${(millicores / 1000).toFixed(2)} cores`;
+const reservedMillicores = service => (service.ReservedNanoCPUs ?? 0) / 1e6 * (service.Desired ?? 0);
+
+// All tasks count together here, as in the plots.
+function cpuCell(service, use) {
+  const [used, reserved] = [use[service.Name]?.[1] ?? null, reservedMillicores(service)];
+  if (used === null) return element('td muted', reserved ? `${coresText(reserved)} reserved` : '–');
+  if (!reserved) return element('td muted', `${coresText(used)}, none reserved`);
+  return element('td', `${(used / 1000).toFixed(2)} of ${coresText(reserved)} reserved`, bar(used / reserved, 0, used > reserved));
+}
+
 const lastOutputs = new Map();  // by the ID of a task: its last lines; empty while they are fetched
 
 function lastOutputOf(task) {
@@ -357,7 +371,7 @@ function scheduleText(job) {
 }
 
 // `job`: only for a job with a schedule.
-function serviceRow(status, service, job) {
+function serviceRow(status, use, service, job) {
   const button = element('button', 'Logs');
   button.value = service.ID;
   button.setAttribute('aria-label', `Logs of ${service.Name}`);
@@ -366,13 +380,14 @@ function serviceRow(status, service, job) {
   return keyed(service.ID, element('tr', element('th', service.Name),
     element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, service.Suspended ? 'stopped' : running),
       job && !service.Suspended && element('p muted schedule', scheduleText(job))),
-    portsCell(status, service), memoryCell(status, service), element('td wide muted', service.Image), updateCell(service), element('td', button)));
+    portsCell(status, service), memoryCell(status, service), cpuCell(service, use), element('td wide muted', service.Image),
+    updateCell(service), element('td', button)));
 }
 
-function showServices(status, details) {
+function showServices(status, use, details) {
   const none = element('td muted', 'No services');
-  none.colSpan = 7;
-  setRows('services', status.Services.length ? status.Services.map(one => serviceRow(status, one, details.Jobs[one.ID])) : [element('tr', none)]);
+  none.colSpan = 8;
+  setRows('services', status.Services.length ? status.Services.map(one => serviceRow(status, use, one, details.Jobs[one.ID])) : [element('tr', none)]);
   const select = byId('log-service');
   const chosen = select.value;
   setChildren(select, [new Option('Choose a service', ''), ...status.Services.map(one => new Option(one.Name, one.ID))]);
@@ -415,49 +430,88 @@ if (!hasPlots) setChildren(byId('plots'), [element('p muted', 'This edgeswarm wa
 if (hasPlots) Dygraph.PLUGINS = Dygraph.PLUGINS.filter(plugin => plugin !== Dygraph.Plugins.Legend);
 
 let samples = [];
-const plots = [...document.querySelectorAll('figure')].map((figure, index) => ({figure, index, unit: index < 2 ? '%' : '°C'}));
 
-// Each has a name, and a function from the values of all nodes, by ID, to its own.
-function plotSeries(index) {
+// A series has a name, and a function from a sample to its value. That of a service also has a reservation.
+function nodeSeries(index) {
   if (knownNodes.length <= MAX_PLOTTED_NODES)
-    return knownNodes.map(node => ({name: node.Name, of: nodes => nodes[node.ID]?.[index] ?? null}));
-  const combined = combine => nodes => {
-    const values = Object.values(nodes).map(one => one[index]).filter(value => value !== null);
+    return knownNodes.map(node => ({name: node.Name, of: sample => sample.Nodes[node.ID]?.[index] ?? null}));
+  const combined = combine => sample => {
+    const values = Object.values(sample.Nodes).map(one => one[index]).filter(value => value !== null);
     return values.length ? combine(values) : null;
   };
   return [{name: 'mean', of: combined(values => values.reduce((a, b) => a + b) / values.length)},
           {name: 'highest', of: combined(values => Math.max(...values))}];
 }
 
-function drawPlot(plot, colors, lineColor) {
-  const series = plotSeries(plot.index);
-  const rows = samples.flatMap((sample, i) => {
-    const row = [new Date(sample.Time), ...series.map(one => one.of(sample.Nodes))];
-    const followsGap = i > 0 && sample.Time - samples[i - 1].Time > MAX_SAMPLE_GAP_MS;
-    return followsGap ? [[new Date(sample.Time - 1), ...series.map(() => null)], row] : [row];
+// Returns those with the highest peaks of the day, the highest first.
+function serviceSeries(index, reservationOf) {
+  return knownServices.map(service => {
+    const of = sample => Object.hasOwn(sample.Services, service.Name) ? sample.Services[service.Name][index] : null;
+    return {name: service.Name, of, reserved: reservationOf(service), peak: samples.reduce((most, one) => Math.max(most, of(one) ?? 0), 0)};
+  }).filter(series => series.peak > 0).sort((a, b) => b.peak - a.peak).slice(0, MAX_PLOTTED_SERVICES);
+}
+
+const nodePlot = (index, unit) => ({series: () => nodeSeries(index), text: value => `${Math.round(value)}${unit}`, top: 105, isOptional: index === 2});
+const plots = [
+  nodePlot(0, '%'), nodePlot(1, '%'), nodePlot(2, '°C'),
+  {series: () => serviceSeries(0, one => (one.ReservedMemoryBytes ?? 0) / 1024 * (one.Desired ?? 0)), text: kib => sizeText(kib * 1024), isOptional: true},
+  {series: () => serviceSeries(1, reservedMillicores), text: coresText, isOptional: true},
+].map((plot, i) => ({...plot, figure: document.querySelectorAll('figure')[i]}));
+
+const followsGap = i => i > 0 && samples[i].Time - samples[i - 1].Time > MAX_SAMPLE_GAP_MS;
+
+function legendItems(series, colors, textOf) {
+  return series.map((one, i) => {
+    const swatch = element('i');
+    swatch.style.background = colors[i];
+    return element('span', swatch, textOf(one));
   });
-  plot.figure.hidden = plot.unit !== '%' && !rows.some(row => row.slice(1).some(value => value !== null));
+}
+
+// A reservation is a dashed line in the colour of its service.
+function drawPlot(plot, colors, lineColor) {
+  const series = plot.series();
+  const limits = series.flatMap((one, i) => one.reserved ? [{of: () => one.reserved, color: colors[i]}] : []);
+  const lines = [...series, ...limits];
+  const rows = samples.flatMap((sample, i) => {
+    const row = [new Date(sample.Time), ...lines.map(one => one.of(sample))];
+    return followsGap(i) ? [[new Date(sample.Time - 1), ...lines.map(() => null)], row] : [row];
+  });
+  plot.figure.hidden = plot.isOptional && !rows.some(row => row.slice(1).some(value => value !== null));
   if (plot.figure.hidden) return;
+  const legend = plot.figure.querySelector('.legend');
+  if (legend) setChildren(legend, legendItems(series, colors, one =>
+    `${one.name}: up to ${plot.text(one.peak)}, ${one.reserved ? `${plot.text(one.reserved)} reserved (dashed)` : 'none reserved'}`));
   const end = samples.at(-1).Time;
-  const readout = plot.figure.querySelector('span');
+  const readout = plot.figure.querySelector('figcaption span');
   const options = {
-    file: rows, labels: ['time', ...series.map((_, i) => `${i}`)], colors, gridLineColor: lineColor, axisLineColor: lineColor,
-    dateWindow: [Math.min(samples[0].Time, end - MIN_PLOT_MS), end],
+    file: rows, labels: ['time', ...lines.map((_, i) => `${i}`)], colors: lines.map((one, i) => one.color ?? colors[i]),
+    series: Object.fromEntries(lines.map((one, i) => [i, {strokePattern: one.color ? Dygraph.DASHED_LINE : null}])),
+    gridLineColor: lineColor, axisLineColor: lineColor, dateWindow: [Math.min(samples[0].Time, end - MIN_PLOT_MS), end],
     highlightCallback: (event, time, points) => {
-      const values = points.filter(point => point.yval !== null).map(point => `${series[point.name].name} ${Math.round(point.yval)}${plot.unit}`);
+      const values = points.filter(point => point.yval !== null && series[point.name]).map(point => `${series[point.name].name} ${plot.text(point.yval)}`);
       readout.textContent = [clock(time), ...values].join(' · ');
     },
   };
   if (plot.graph) return plot.graph.updateOptions(options);
   plot.graph = new Dygraph(plot.figure.querySelector('.plot'), rows, {
     ...options, strokeWidth: 1.6, interactionModel: {}, resizable: 'passive', rightGap: 14,
-    valueRange: [0, 105],
+    valueRange: [0, plot.top ?? null],
     unhighlightCallback: () => { readout.textContent = ''; },
     axes: {
       x: {drawGrid: false, pixelsPerLabel: 70, axisLabelFormatter: time => clock(time).replace(/\D00$/, '')},
-      y: {axisLabelWidth: 34, pixelsPerLabel: 20, axisLabelFormatter: value => `${Number(value)}${plot.unit}`},
+      y: {axisLabelWidth: plot.top ? 34 : 72, pixelsPerLabel: 20, axisLabelFormatter: value => plot.text(Number(value))},
     },
   });
+}
+
+function gapsText() {
+  const known = samples.filter(sample => Object.keys(sample.Nodes).length);
+  const gaps = known.flatMap((sample, i) => i > 0 && sample.Time - known[i - 1].Time > MAX_SAMPLE_GAP_MS ?
+    [`from ${clock(known[i - 1].Time)} to ${clock(sample.Time)}`] : []).slice(-MAX_LISTED_GAPS);
+  const isShort = known.length && samples.at(-1).Time - known[0].Time < HISTORY_MS - MAX_SAMPLE_GAP_MS;
+  const spans = [...(isShort ? [`before ${clock(known[0].Time)}`] : []), ...gaps];
+  return spans.length ? `There are no readings ${spans.join(', or ')}. A board keeps its own in memory, and loses them when it restarts.` : '';
 }
 
 function showPlots() {
@@ -466,11 +520,8 @@ function showPlots() {
   const colors = style.getPropertyValue('--series').trim().split(' ');
   for (const plot of plots) drawPlot(plot, colors, style.getPropertyValue('--line'));
   for (const plot of plots) if (!plot.figure.hidden) plot.graph.resize();  // a plot that appears takes room from the others
-  setChildren(byId('legend'), plotSeries(0).map((series, i) => {
-    const swatch = element('i');
-    swatch.style.background = colors[i];
-    return element('span', swatch, series.name);
-  }));
+  setChildren(byId('legend'), legendItems(nodeSeries(0), colors, one => one.name));
+  setText('gaps', gapsText());
 }
 
 // --- logs
@@ -575,10 +626,18 @@ async function followLogs(serviceId) {
   showWhetherLinesMatch();
   taskNames.clear();
   rememberTaskNames();
+  if (serviceId) fetchTaskNames(serviceId, signal);
   while (serviceId && !signal.aborted && !document.hidden) {
     await showLiveLog(serviceId, signal).catch(error => signal.aborted || setText('log-state', error.message));
     await sleep(POLL_INTERVAL_MS * 2);
   }
+}
+
+// The status has only the tasks that run. Without an answer, a line keeps the start of its task's ID.
+async function fetchTaskNames(serviceId, signal) {
+  const names = await fetch(`tasks?service=${encodeURIComponent(serviceId)}`, {signal}).then(response => response.ok ? response.json() : {}, () => ({}));
+  for (const [id, name] of Object.entries(names)) taskNames.set(id, name);
+  rememberTaskNames();
 }
 
 function rememberTaskNames() {
@@ -589,24 +648,33 @@ function rememberTaskNames() {
     if (taskNames.has(source.dataset.task)) source.replaceWith(element('b', taskNames.get(source.dataset.task)));
 }
 
+// A task may begin and end between two refreshes. Each is looked up once.
+function nameShortTasks() {
+  const unnamed = [...byId('logs').querySelectorAll('[data-task]:not([data-task=""], [data-asked])')];
+  for (const source of unnamed) source.dataset.asked = '';
+  if (unnamed.length) fetchTaskNames(byId('log-service').value, logAbort.signal);
+}
+
 // --- refreshing
 
 async function refresh() {
   const response = await fetch(`status?after=${samples.at(-1)?.Time ?? 0}`, {signal: AbortSignal.timeout(POLL_TIMEOUT_MS)})
     .catch(() => { throw new Error('`edgeswarm dashboard` does not answer'); });
   if (!response.ok) throw await errorOf(response);
-  const {Status: status, Details: details, Events: events, Past: past, History: history} = await response.json();
+  const {Status: status, Use: use, Details: details, Events: events, Past: past, History: history} = await response.json();
   samples.push(...history);
   samples = samples.filter(sample => sample.Time > samples.at(-1).Time - HISTORY_MS);
   knownNodes = status.Nodes;
+  knownServices = status.Services;
   showProblems(status);
   setChildren(byId('nodes'), status.Nodes.map(node => keyed(node.ID, nodeCard(status, node))));
   showStacks(status, details);
-  showServices(status, details);
+  showServices(status, use, details);
   showVolumes(status);
   showPast(past);
   showEvents(events);
   rememberTaskNames();
+  nameShortTasks();
   showPlots();
 }
 

@@ -265,6 +265,7 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   for (const PublishedPort& port : service.endpoint.ports)
     out.ports.push_back({port.published, port.protocol, port.mode});
   out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
+  out.reserved_cpu_nano = service.spec.task->resources.reservations.cpu_nano;
   out.is_suspended = is_suspended(service);
   out.held = std::ranges::count_if(tasks, [](const Task& task) {
     return task.is_held && task.desired_state <= TaskState::kRunning;

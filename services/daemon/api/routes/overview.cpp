@@ -71,6 +71,7 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
   out.availability = node.spec.availability;
   out.is_shut_down = node.is_shut_down;
   out.is_succeeded = node.is_succeeded;
+  out.is_spare = node.is_spare;
   out.encrypts = encrypts_by_default(node);
   out.has_lost_wireguard = node.has_lost_wireguard;
   out.has_cluster_secrets = node.manager || node.description.has_cluster_secrets;
