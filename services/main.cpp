@@ -3,6 +3,7 @@
 #include "core/wire/backup_stream.h"
 #include "core/wire/task_stream.h"
 #include "platform/linux/crypto/self_test.h"
+#include "platform/linux/os/process.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/cli.h"
 #include "services/daemon/host/memory_lock.h"
@@ -40,6 +41,7 @@ extern "C" char* __wrap___cxa_demangle(const char*, char*, size_t*, int* status)
 }
 
 int main(int argc, char** argv) {
+  es::os::map_large_allocations();
   if (argc == 1 && argv[0] == es::wire::kBackupProcessName) {
     // If this fails, the daemon has already warned of it.
     static_cast<void>(es::daemon::lock_memory().ok());

@@ -49,7 +49,6 @@ Result<int> run(config::Settings options, std::string_view shim) {
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kMaxDescriptors);
-  os::map_large_allocations();  // several threads handle segments of layers
   // Tasks see directories that the daemon creates, and inherit its umask.
   umask(022);
   LogWriter log_writer(options.log_level);

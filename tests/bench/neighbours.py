@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """What a task keeps beside its neighbours on a board with 512 MB, under edgeswarm and under Docker Compose.
 
-usage: neighbours.py [CASES [PART...]]; the parts are shares, leaks and commits.
+usage: neighbours.py [CASES [PART...]]; the parts are shares1, shares4, leaks and commits. With $ES_NO_PEERS, Docker is left out.
 """
 import contextlib
 import dataclasses
+import os
 import random
 import statistics
 import sys
@@ -18,12 +19,13 @@ from lib.archives import archive_of_layers, random_layer
 from lib.lab import Lab
 from lib.slow_card import SlowCard
 from lib.waiting import wait_for
-from small_pc import SmallPc, make_disk
+from small_pc import LARGE_BYTES, SmallPc, make_disk
 
 PROGRAM = "/opt/neighbour"
-ENGINES = ("docker", "edgeswarm")  # Docker comes first, because edgeswarm changes the card's queue.
+# Docker comes first, because edgeswarm changes the card's queue.
+ENGINES = ("edgeswarm",) if os.environ.get("ES_NO_PEERS") else ("docker", "edgeswarm")
 SAMPLE_S = 6
-LEAK_GUESTS = 6  # They mostly wait.
+LEAK_GUESTS = 4  # They mostly wait.
 REST_S = 60
 
 
@@ -49,8 +51,8 @@ def own_loads(guest: SmallPc) -> dict[str, str]:
     """Gives the guest a second board, and returns the scripts for the work that Docker does not have."""
     other = guest.lab.board(f"other{guest.cores}")
     other.es("join", guest.es("join-token", "-q", "worker"))
-    other.es("load", "-q", "-i", guest.lab.write("pulled.tar", archive_of_layers([random_layer(60_000_000)], "pulled:1")))
-    guest.sh("head -c 150000000 /dev/urandom >/var/lib/edgeswarm/volumes/site_data/_data/file; echo a long passphrase >/root/key")
+    other.es("load", "-q", "-i", guest.lab.write("pulled.tar", archive_of_layers([random_layer(LARGE_BYTES)], "pulled:1")))
+    guest.sh("cat /opt/large.* >/var/lib/edgeswarm/volumes/site_data/_data/file; echo a long passphrase >/root/key")
     return {"a pull": "edgeswarm service create -d --name pulled --constraint node.hostname==pi --restart-condition none pulled:1 true; "
                       "until edgeswarm image ls | grep -q pulled; do sleep 2; done",
             "a pass": "edgeswarm volume update --mirror 1h site_data; until edgeswarm volume ls | grep -q ' old'; do sleep 2; done",
@@ -65,24 +67,26 @@ def shares(lab: Lab, cores: int) -> None:
     neighbours = {"greedy tasks": {"command": f"{PROGRAM} spin {cores + 1}", "deploy": {"replicas": 4}},
                   "a task that prints": {"command": "yes cannot reach the broker"},
                   "probes": {"command": "sleep 1d", "healthcheck": probe, "deploy": {"replicas": 3}}}
+
+    def measure(name: str, script: str) -> None:
+        row(f"{guest.engine}, {cores} cores: {name}", share_during(guest, script), "x", digits=2,
+            least=None if guest.engine == "docker" else 0.95 if cores == 1 else 0.9)
+
     with running(SmallPc(lab, f"shares{cores}", cores)) as guest:
         for engine in ENGINES:
             guest.start(engine)
-            found = {}
             for name, service in neighbours.items():
                 guest.deploy(control=control, idle=idle, neighbour=service)
-                found[name] = share_during(guest, f"sleep {SAMPLE_S}")
+                measure(name, f"sleep {SAMPLE_S}")
             guest.deploy(control=control, idle=idle)
             spin = f"timeout {SAMPLE_S} {PROGRAM} spin 1"
             scripts = {"programs of the host": f"for _ in $(seq {cores + 1}); do {spin} & done; wait",
                        "exec": f"{engine} exec {'site-idle-1' if engine == 'docker' else 'site_idle'} "
                                f"sh -c 'for _ in $(seq {cores + 1}); do {spin} & done; wait'",
-                       "an image that is loaded": f"{engine} image load -q -i /opt/large.tar"}
+                       "an image that is loaded": "docker import /opt/large.tar.gz" if engine == "docker" else
+                       "edgeswarm image load -q -i /opt/large.tar"}
             for name, script in (scripts | (own_loads(guest) if engine == "edgeswarm" else {})).items():
-                found[name] = share_during(guest, script)
-            for name, share in found.items():
-                row(f"{engine}, {cores} cores: {name}", share, "x", digits=2,
-                    least=None if engine == "docker" else 0.95 if cores == 1 else 0.9)
+                measure(name, script)
             guest.remove_stack()
 
 
@@ -189,17 +193,17 @@ def commits(lab: Lab) -> None:
             row(f"{engine}: ninth tenth of commits", waits_s[engine] * 1000, "ms")
             row(f"{engine}: the card meanwhile", rate / 1e6, "MB/s", digits=1, least=6 if engine == "edgeswarm" else None)
             guest.remove_stack()
-    row("ninth tenth of commits, against Docker", waits_s["edgeswarm"] / waits_s["docker"], "x", 0.4, 2)
+    if "docker" in waits_s:
+        row("ninth tenth of commits, against Docker", waits_s["edgeswarm"] / waits_s["docker"], "x", 0.4, 2)
 
 
 def main(count: str = "60", *parts: str) -> None:
     begin("Neighbours")
     with Lab() as lab:
         make_disk(lab)
-        for part in parts or ("shares", "commits", "leaks"):
-            if part == "shares":
-                shares(lab, 1)
-                shares(lab, 4)
+        for part in parts or ("shares1", "shares4", "commits", "leaks"):
+            if part.startswith("shares"):
+                shares(lab, int(part[-1]))
             elif part == "commits":
                 commits(lab)
             else:

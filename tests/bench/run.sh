@@ -26,7 +26,7 @@
 #   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
 #              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
 #   neighbours the share of its reservation that a task gets, which task a leak ends in COUNT drawn cases (default 60), and
-#              commits beside a writer, on a virtual board with 512 MB, compared with Docker; needs KVM
+#              commits beside a writer, on a virtual board with 512 MB, compared with Docker
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for

@@ -1,4 +1,4 @@
-"""A SmallPc: a virtual x86 board with 512 MB, a slow disk, systemd, cgroup v2, edgeswarm and Docker. It needs KVM."""
+"""A SmallPc: an emulated x86 board with 512 MB, a slow disk, systemd, cgroup v2, edgeswarm and Docker."""
 import json
 import os
 import pathlib
@@ -9,9 +9,11 @@ import subprocess
 from lib.archives import archive_of_layers, random_layer
 from lib.lab import ROOT, Lab
 from lib.lan import SWITCH_ADDRESS
-from qemu.guests.guest import Guest
+from qemu.guests.guest import QUICK_EMULATION, Guest
 
 LIBRARIES = "usr/lib/x86_64-linux-gnu"
+LARGE_BYTES = 8_000_000  # An emulated core needs several seconds for so much.
+KERNEL_OPTIONS = f"{QUICK_EMULATION} cryptomgr.notests init_on_alloc=0 no_timer_check transparent_hugepage=never tsc=reliable"
 
 
 def make_disk(lab: Lab) -> None:
@@ -21,8 +23,10 @@ def make_disk(lab: Lab) -> None:
         (files / name).mkdir(parents=True)
     for program in ("edgeswarm", "crun"):
         shutil.copy(f"{lab.directory}/{program}", files / "usr/bin")
-    shutil.copy(lab.image(), files / "opt/busybox.tar")
-    (files / "opt/large.tar").write_bytes(archive_of_layers([random_layer(60_000_000)], "large:1"))
+    shutil.copy(lab.image(format="docker", compress="none"), files / "opt/busybox.tar")
+    layer = random_layer(LARGE_BYTES)
+    (files / "opt/large.tar").write_bytes(archive_of_layers([layer], "large:1"))
+    (files / "opt/large.tar.gz").write_bytes(layer[0])
     subprocess.run(["gcc", "-O1", "-static", "-o", files / "opt/neighbour", f"{ROOT}/tests/bench/neighbour.c"], check=True)
     subprocess.run([f"{ROOT}/tests/qemu/guests/make-small-pc", files.parent], check=True, env={**os.environ, "ES_ROOT": ROOT})
 
@@ -38,12 +42,12 @@ class SmallPc(Guest):
         parts = f"{self.lab.directory}/pc"
         qemu = f"{parts}/qemu"
         card = ["-drive", f"if=none,id=card,format=raw,cache=none,file={self.card}", "-device", "virtio-blk-pci,drive=card,num-queues=1"]
-        # Without `no-steal-acc`, the time that a busy host takes would be missing from the shares.
+        # One thread runs all cores in turn, so they are equally fast on any host.
         return ["env", f"TMPDIR={self.directory}", f"{qemu}/{LIBRARIES}/ld-linux-x86-64.so.2", "--library-path", f"{qemu}/{LIBRARIES}",
                 f"{qemu}/usr/bin/qemu-system-x86_64", "-L", f"{qemu}/usr/share/seabios", "-L", f"{qemu}/usr/share/qemu",
-                "-accel", "kvm", "-cpu", "host", "-smp", str(self.cores), "-m", "512", "-serial", "stdio",
+                "-accel", "tcg,thread=single", "-cpu", "Westmere", "-smp", str(self.cores), "-m", "512", "-serial", "stdio",
                 "-kernel", f"{parts}/kernel", "-initrd", f"{parts}/initramfs",
-                "-append", "console=ttyS0 quiet panic=-1 system=/dev/nvme0n1 fstype=ext4 no-steal-acc transparent_hugepage=never",
+                "-append", f"console=ttyS0 quiet panic=-1 system=/dev/nvme0n1 fstype=ext4 {KERNEL_OPTIONS}",
                 "-device", "virtio-serial-pci", "-device", "virtconsole,chardev=shell",
                 "-device", f"virtio-net-pci,netdev=lan,mac={self.mac},romfile=",
                 "-drive", f"if=none,id=disk,format=raw,snapshot=on,file={parts}/disk,bps=40000000,iops=1500",

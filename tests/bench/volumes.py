@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Measures passes, backups and exports of a volume with many files and of one with large files, beside restic and rsync over ssh.
 
 A ratio is the processor time of all daemons, their helpers and the client, over that of the peer. restic and rsync over ssh encrypt, as we
@@ -84,9 +84,10 @@ def ssh_to_itself(lab: Lab) -> str:
     make_key(key)
     sshd = (f"env LD_LIBRARY_PATH={LOGIN_PROGRAMS}/usr/lib/{os.uname().machine}-linux-gnu {LOGIN_PROGRAMS}/usr/sbin/sshd -i -f /dev/null "
             f"-h {key} -o AuthorizedKeysFile={key}.pub -o StrictModes=no")
+    users = lab.write("passwd", "root:*:0:0::/root:/bin/sh\nsshd:*:99:99::/run/sshd:/bin/false\n")
     path = lab.write("ssh", f"""#!/bin/sh -e
-mkdir -p /run/sshd; cd $(mktemp -d -p {lab.directory}); mkfifo up down
-{sshd} <up >down &
+cd $(mktemp -d -p {lab.directory}); mkfifo up down
+unshare --mount sh -ec 'mount --bind {users} /etc/passwd; mount -t tmpfs run /run; mkdir /run/sshd; exec {sshd}' <up >down &
 ssh -F /dev/null -i {key} -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=error \\
     -o "ProxyCommand=sh -c 'cat <down & exec cat >up'" "$@"
 wait
