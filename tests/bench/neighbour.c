@@ -1,5 +1,5 @@
 // The programs of neighbours.py.
-//   neighbour spin COUNT                 keeps so many processors busy
+//   neighbour spin COUNT                 keeps so many processors busy, and at least one
 //   neighbour heap FILE MIB_PER_S NOISE  takes as many MiB as FILE says; NOISE percent of each page do not compress
 //   neighbour ping SOCKET                asks a daemon again and again, and prints each new longest wait in seconds
 //   neighbour commit FILE SECONDS        appends and syncs again and again, and prints each wait in seconds

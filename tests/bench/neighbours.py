@@ -24,7 +24,7 @@ from small_pc import LARGE_BYTES, SmallPc, make_disk
 PROGRAM = "/opt/neighbour"
 # Docker comes first, because edgeswarm changes the card's queue.
 ENGINES = ("edgeswarm",) if os.environ.get("ES_NO_PEERS") else ("docker", "edgeswarm")
-SAMPLE_S = 6
+LEAD_S, SAMPLE_S = 2, 6
 LEAK_GUESTS = 4  # They mostly wait.
 REST_S = 60
 
@@ -38,13 +38,21 @@ def running(guest: SmallPc) -> Iterator[SmallPc]:
 
 
 def share_during(guest: SmallPc, script: str) -> float:
-    """Returns the share of its reservation that the control task gets in the first seconds of a script, which must then end well."""
-    group = guest.cgroup_of(guest.processes(f"{PROGRAM} spin {guest.cores}")[0])
-    sample = f"read now idle </proc/uptime; read name used <{group}/cpu.stat; echo $now $used"
+    """Returns the share of its reservation that the control task gets in the first seconds of a script, which must then end well.
+
+    The task is stopped at all other times, because an emulated board would take minutes for each step with what it leaves.
+    """
+    control = guest.processes(f"{PROGRAM} spin {guest.cores}")
+    sample = f"read now idle </proc/uptime; read name used <{guest.cgroup_of(control[0])}/cpu.stat; echo $now $used"
     began_s, began_us, ended_s, ended_us = map(float, guest.sh(
-        f"({script}) >/dev/null & work=$!; {sample}; for _ in $(seq {SAMPLE_S}); do sleep 1; [ -e /proc/$work/fd/1 ] || break; done; "
-        f"{sample}; wait $work", 600).split())
+        f"({script}) >/dev/null & work=$!; sleep {LEAD_S}; kill -CONT {' '.join(control)}; {sample}; sleep {SAMPLE_S}; {sample}; "
+        f"kill -STOP {' '.join(control)}; rm -f /card/*.go; wait $work", 300).split())
     return (ended_us - began_us) / 1e6 / (ended_s - began_s) / (0.9 * guest.cores)
+
+
+def on_request(name: str, command: str) -> list[str]:
+    """The command of a task that runs this one for a while when /card/NAME.go appears."""
+    return ["sh", "-c", f"until [ -e /card/{name}.go ]; do sleep 1; done; timeout {LEAD_S + SAMPLE_S + 2} {command}; exec sleep 1d"]
 
 
 def own_loads(guest: SmallPc) -> dict[str, str]:
@@ -61,12 +69,14 @@ def own_loads(guest: SmallPc) -> dict[str, str]:
 
 
 def shares(lab: Lab, cores: int) -> None:
-    control = {"command": f"{PROGRAM} spin {cores}", "deploy": {"resources": {"reservations": {"cpus": str(0.9 * cores)}}}}
-    idle = {"command": "sleep 1d", "volumes": ["/opt:/opt:ro", "data:/data"]}
-    probe = {"test": ["CMD", "dd", "if=/dev/zero", "of=/dev/null", "count=100000"], "interval": "1s", "timeout": "60s"}
-    neighbours = {"greedy tasks": {"command": f"{PROGRAM} spin {cores + 1}", "deploy": {"replicas": 4}},
-                  "a task that prints": {"command": "yes cannot reach the broker"},
-                  "probes": {"command": "sleep 1d", "healthcheck": probe, "deploy": {"replicas": 3}}}
+    spin = f"sh -c 'for _ in $(seq {cores + 1}); do timeout {LEAD_S + SAMPLE_S + 2} {PROGRAM} spin 0 & done; wait'"
+    probe = {"test": "[ ! -e /card/probes.go ] || dd if=/dev/zero of=/dev/null count=20000", "interval": "3s", "timeout": "60s"}
+    services: dict[str, dict[str, object]] = {
+        "control": {"command": ["sh", "-c", f"until [ -e /card/control.go ]; do sleep 1; done; exec {PROGRAM} spin {cores}"],
+                    "deploy": {"resources": {"reservations": {"cpus": str(0.9 * cores)}}}},
+        "idle": {"command": "sleep 1d", "volumes": ["/opt:/opt:ro", "/card:/card", "data:/data"], "healthcheck": probe},
+        "greedy": {"command": on_request("greedy", spin), "deploy": {"replicas": 4}},
+        "chatty": {"command": on_request("chatty", "yes cannot reach the broker")}}
 
     def measure(name: str, script: str) -> None:
         row(f"{guest.engine}, {cores} cores: {name}", share_during(guest, script), "x", digits=2,
@@ -75,14 +85,12 @@ def shares(lab: Lab, cores: int) -> None:
     with running(SmallPc(lab, f"shares{cores}", cores)) as guest:
         for engine in ENGINES:
             guest.start(engine)
-            for name, service in neighbours.items():
-                guest.deploy(control=control, idle=idle, neighbour=service)
-                measure(name, f"sleep {SAMPLE_S}")
-            guest.deploy(control=control, idle=idle)
-            spin = f"timeout {SAMPLE_S} {PROGRAM} spin 1"
-            scripts = {"programs of the host": f"for _ in $(seq {cores + 1}); do {spin} & done; wait",
-                       "exec": f"{engine} exec {'site-idle-1' if engine == 'docker' else 'site_idle'} "
-                               f"sh -c 'for _ in $(seq {cores + 1}); do {spin} & done; wait'",
+            guest.deploy(**services)
+            guest.sh("touch /card/control.go")
+            guest.sh(f"kill -STOP {' '.join(guest.wait_processes(f'{PROGRAM} spin {cores}', cores))}; rm /card/control.go")
+            scripts = {"greedy tasks": "touch /card/greedy.go; sleep 12", "a task that prints": "touch /card/chatty.go; sleep 12",
+                       "probes": "touch /card/probes.go", "programs of the host": spin,
+                       "exec": f"{engine} exec {'site-idle-1' if engine == 'docker' else 'site_idle'} {spin}",
                        "an image that is loaded": "docker import /opt/large.tar.gz" if engine == "docker" else
                        "edgeswarm image load -q -i /opt/large.tar"}
             for name, script in (scripts | (own_loads(guest) if engine == "edgeswarm" else {})).items():

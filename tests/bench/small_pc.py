@@ -12,7 +12,7 @@ from lib.lan import SWITCH_ADDRESS
 from qemu.guests.guest import QUICK_EMULATION, Guest
 
 LIBRARIES = "usr/lib/x86_64-linux-gnu"
-LARGE_BYTES = 8_000_000  # An emulated core needs several seconds for so much.
+LARGE_BYTES = 16_000_000  # An emulated core needs several seconds for so much.
 KERNEL_OPTIONS = f"{QUICK_EMULATION} cryptomgr.notests init_on_alloc=0 no_timer_check transparent_hugepage=never tsc=reliable"
 
 
