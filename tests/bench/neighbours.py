@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from report import begin, row
 
-from lib.archives import archive_of_layers, random_layer
+from lib.archives import archive_of_layers, busybox_layer, random_layer
 from lib.lab import Lab
 from lib.slow_card import SlowCard
 from lib.waiting import wait_for
@@ -59,10 +59,10 @@ def own_loads(guest: SmallPc) -> dict[str, str]:
     """Gives the guest a second board, and returns the scripts for the work that Docker does not have."""
     other = guest.lab.board(f"other{guest.cores}")
     other.es("join", guest.es("join-token", "-q", "worker"))
-    other.es("load", "-q", "-i", guest.lab.write("pulled.tar", archive_of_layers([random_layer(LARGE_BYTES)], "pulled:1")))
+    layers = [busybox_layer(guest.lab), random_layer(LARGE_BYTES)]
+    other.es("load", "-q", "-i", guest.lab.write("pulled.tar", archive_of_layers(layers, "pulled:1")))
     guest.sh("cat /opt/large.* >/var/lib/edgeswarm/volumes/site_data/_data/file; echo a long passphrase >/root/key")
-    return {"a pull": "edgeswarm service create -d --name pulled --constraint node.hostname==pi --restart-condition none pulled:1 true; "
-                      "until edgeswarm image ls | grep -q pulled; do sleep 2; done",
+    return {"a pull": "edgeswarm service create --name pulled --constraint node.role==manager --mode replicated-job pulled:1 /bin/true",
             "a pass": "edgeswarm volume update --mirror 1h site_data; until edgeswarm volume ls | grep -q ' old'; do sleep 2; done",
             "a comparison": "edgeswarm volume verify site_data",
             "a backup": "edgeswarm backup create --key-file /root/key /root/site.backup"}

@@ -72,7 +72,7 @@ class SmallPc(Guest):
         self.sh(f"echo {shlex.quote(text)} >/root/site.yaml; {up}", 300)
 
     def remove_stack(self) -> None:
-        self.sh("docker compose -p site down" if self.engine == "docker" else "edgeswarm stack rm site", 300)
+        self.sh("docker compose -p site down --volumes" if self.engine == "docker" else "edgeswarm stack rm site", 300)
 
     def use_zram(self, is_wanted: bool) -> None:
         """As on Raspberry Pi OS 13, the device is as large as the memory, and the kernel does not read ahead in it."""

@@ -32,7 +32,9 @@ def commands_in(text):
 def run(board, words, placeholders, **options):
     """`placeholders` has what a user would put in the place of a word such as NODE."""
     words = [part for word in words for part in placeholders.get(word, word).split()]
-    return board.on_board(*words) if words[0] == "doctor" else board.call(*words, **{"timeout": 300, **options})
+    if words[0] == "doctor" or words == ["bundle", "key"]:
+        return board.on_board(*words)
+    return board.call(*words, **{"timeout": 300, **options})
 
 
 def follow_advice(board, kind, name="", shows=None, choice=0, placeholders=None, on=None, **options):

@@ -16,6 +16,8 @@ constexpr const char* kRackLabel = "rack";
 constexpr size_t kMaxSuccessionBoards = 8;
 // It covers a failover, the return of a board, and a change of roles after the delay.
 constexpr Duration kSuccessionSettleTimeout = minutes(5);
+// A board may return between the leader's decision and its commit, which waits for stalled disks.
+constexpr Duration kMaxCommitLag = seconds(40);
 
 Duration replace_delay_of(const state::Tables& tables) {
   return manager_policy_of(tables.cluster()->spec.labels).replace_delay;
@@ -101,10 +103,10 @@ void SuccessionWorkload::check_nodes() {
     const std::string& name = node->description.hostname;
     if (!taken.insert(name).second) violation_ = "two nodes have the name " + name;
     Instant& last_ready = last_ready_.try_emplace(id, now).first->second;
+    if (now - last_ready >= replace_delay_of(tables)) last_overdue_[id] = now;
     if (node->is_succeeded && succeeded_.insert(id).second &&
-        now - last_ready < replace_delay_of(tables))
+        (!last_overdue_.contains(id) || now - last_overdue_[id] > kMaxCommitLag))
       violation_ = name + " was succeeded before the delay had passed";
-    // It may have returned in the second since its succession.
     if (leader->node()->liveness(id) == NodeState::kReady) last_ready = now;
   }
   for (const auto& [id, at] : last_ready_) {

@@ -40,7 +40,8 @@ class SuccessionWorkload {
   Prng prng_;
   std::vector<std::string> names_;
   std::set<const Board*> worker_spares_;
-  std::map<NodeId, Instant> last_ready_;  // of each node that a leader has ever listed
+  std::map<NodeId, Instant> last_ready_;    // of each node that a leader has ever listed
+  std::map<NodeId, Instant> last_overdue_;  // when it had last been away for the whole delay
   std::set<NodeId> succeeded_;
   Version last_version_;
   std::string violation_;

@@ -26,7 +26,7 @@ def mib(cell):
 def test_first_entry_outlasts_a_power_cut(lab, board):
     board.es("secret", "create", "password", lab.write("password", "never-to-be-seen"))
     wait_for("the saved history", pathlib.Path(board.data_dir, "problem-history").exists)
-    wait_for("the command", lambda: "command password: created" in history(board))
+    wait_for("the command", lambda: "command password: created by root" in history(board))
     board.es("secret", "rm", "password")
     saved = history(board)[0]
     board.power_off()
