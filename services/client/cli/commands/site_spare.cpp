@@ -127,9 +127,9 @@ Result<SpareToken> find_token(Call& call, const SpareRequest& request,
                               const std::string& card_text) {
   config::Settings card;
   config::apply_config(card_text, card);
-  const Result<SpareToken> current = token_of_site(call, request);
+  Result<SpareToken> current = token_of_site(call, request);
   if (!current.ok() && current.error().code == Errc::kPrecondition) return current.error();
-  const Result<SpareToken> stored =
+  Result<SpareToken> stored =
       token_of_files(request, card, current.ok() ? Error() : current.error());
   if (current.ok()) {
     if (stored.ok() && stored->token.role == current->token.role &&
