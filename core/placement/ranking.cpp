@@ -31,6 +31,13 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
   std::erase_if(passing, elsewhere);
 }
 
+// Only a measured size outranks the spreading of replicas. A guess must not gather them.
+bool would_overfill(const Task& task, const Candidate& node) {
+  return node.cluster && task.spec->resources.reservations.memory_bytes <= 0 &&
+         find_peak(node.cluster->peaks, task.service_id) != nullptr &&
+         memory_load(task, node).share_millionths > 1'000'000;
+}
+
 }  // namespace
 
 MemoryLoad memory_load(const Task& task, const Candidate& node) {
@@ -52,7 +59,7 @@ std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>&
       load[level] += other.count_of(task.service_id);
     }
   }
-  load.push_back(all[index].count_of(task.service_id));
+  load.insert(load.end(), {would_overfill(task, all[index]), all[index].count_of(task.service_id)});
   return load;
 }
 
@@ -71,7 +78,8 @@ size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
     keep_least_loaded(preference.spread.descriptor, task.service_id, all, among, branch);
   }
   const auto rank = [&](size_t i) {
-    return std::tuple{failures_on(i), all[i].count_of(task.service_id), memory_load(task, all[i]),
+    return std::tuple{failures_on(i), would_overfill(task, all[i]),
+                      all[i].count_of(task.service_id), memory_load(task, all[i]),
                       all[i].task_count()};
   };
   return std::ranges::min(branch, {}, rank);

@@ -80,7 +80,7 @@ def with_alerts(lab, hooks, seconds):
     leader.es("alert", "test")
     leader.es("alert", "add", "alive", "--heartbeat", "1m", "--url", hooks.url + "/ping")
     nodes = {"leader with alerts": [leader.pid]}
-    measure_costs(nodes, 10)
+    measure_costs(nodes, 70)  # The history has these commands by then.
     (costs,) = measure_costs(nodes, max(seconds, 60)).values()
     row("PSS, leader with alerts", pss_mib(leader.pid), "MiB", 8, 1)
     for cost, (title, *rest) in zip(costs, (("processor", "%", 0.2, 3), ("sent", "B/s", 1200, 0), ("disk", "B", 0, 0))):
