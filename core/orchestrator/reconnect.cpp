@@ -29,11 +29,13 @@ bool has_replacement(const Round& round, const Slot& slot, Predicate has) {
 }
 
 // The service's constraints count, because a change of only these does not replace a task.
-// Without a replacement, has_lost_device() decides about a task whose device has gone.
+// Without a replacement, has_lost_device() decides about a task whose device has gone. A tie that has
+// passed to a successor never returns, because the wires are on that board now.
 bool may_stay(const Round& round, const Service& service, const Slot& slot, Task task,
               const Ref<Node>& node) {
   task.spec.own().placement.constraints = service.spec.task->placement.constraints;
   const placement::Request request = placement::request_for(round.draft, task);
+  if (request.devices.binding && request.devices.binding->node_id != node->id) return false;
   const placement::Candidate candidate = placement::candidate_without(round.draft, node, task);
   return has_replacement(round, slot, state::holds_reservation) || !container_runs(task.status)
              ? placement::may_stay(request, candidate)

@@ -31,5 +31,7 @@ endforeach()
 es_test(sim.stacks ${simulation} ${programs}/simulate --stacks --seeds 25)
 es_test(sim.placement ${simulation} ${programs}/simulate --placement --seeds 12)
 es_test(sim.successions ${simulation} ${programs}/simulate --successions --seeds 20)
+# A board that was succeeded returns while its successor is down.
+es_test(sim.successions.return ${simulation} ${programs}/simulate --successions --seed 3509)
 es_test(sim.channels ${simulation} ${programs}/simulate --channels --seeds 25)
 es_test(sim.raft ${simulation} ${programs}/simulate --raft --seeds 2000)
