@@ -41,8 +41,9 @@ Writer Writer::counter() {
 
 // The string doubles its capacity by itself. Small steps leave the remaining pages untouched, so
 // they take no memory.
+constexpr size_t kGrowthBytes = 112;
+
 bool Writer::grow() {
-  constexpr size_t kGrowthBytes = 112;
   if (!only_counts_) buffer_.resize(size_ + kGrowthBytes);
   return !only_counts_;
 }
@@ -53,10 +54,13 @@ std::string Writer::take() && {
 }
 
 void Writer::raw(std::string_view bytes) {
-  if (size_ + bytes.size() <= buffer_.size())
+  if (size_ + bytes.size() <= buffer_.size()) {
     bytes.copy(buffer_.data() + size_, bytes.size());
-  else if (!only_counts_)
+  } else if (!only_counts_) {
+    // The next grow() must fit, or it would move a whole chunk of a stream once more.
+    buffer_.reserve(size_ + bytes.size() + kGrowthBytes);
     buffer_.replace(size_, buffer_.npos, bytes);
+  }
   size_ += bytes.size();
 }
 
