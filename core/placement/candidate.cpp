@@ -9,6 +9,7 @@
 #include "core/model/restart_policy.h"
 #include "core/placement/data_group.h"
 #include "core/state/data_paths.h"
+#include "core/state/new_task.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -246,6 +247,24 @@ void share_out_free_room(const state::Draft& draft, const std::vector<Candidate>
   }
 }
 
+// Returns the expected memory of the slots whose volumes are moving to each node. A move takes long,
+// and whatever is placed meanwhile would else be drawn to the same empty node.
+std::map<NodeId, int64_t> arriving_bytes(const state::Draft& draft) {
+  std::map<NodeId, int64_t> bytes;
+  std::vector<VolumeClaim> counted;
+  for (const state::Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
+    if (!copy->move) continue;
+    for (const VolumeClaim& claim : copy->claims) {
+      const state::Ref<Service> service = draft.service_by_name(claim.service);
+      if (!service || std::ranges::contains(counted, claim)) continue;
+      counted.push_back(claim);
+      bytes[copy->move->to] +=
+          state::expected_memory_bytes(state::new_task_of(*service, {}, {}), draft.cluster().get());
+    }
+  }
+  return bytes;
+}
+
 }  // namespace
 
 Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
@@ -316,6 +335,9 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
     }
   });
   keep_room_of_tied_slots(draft);
+  for (const auto& [node, bytes] : arriving_bytes(draft)) {
+    if (const auto index = index_of(node)) all_[*index].drafted.specified_memory_bytes += bytes;
+  }
 }
 
 void Candidates::keep_room_of_tied_slots(const state::Draft& draft) {

@@ -1,6 +1,7 @@
 #include "core/volumes/moves.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 #include "core/state/reservations.h"
@@ -12,26 +13,37 @@ namespace {
 
 using state::Ref;
 
-// Prefers a node that has most of the data already, and then the one whose memory is least full.
-Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
-                           const VolumeCopies& copies, const std::map<NodeId, uint32_t>& failures) {
-  const auto rank = [&](const Node& node) {
-    return std::tuple(
-        failures.contains(node.id) ? failures.at(node.id) : 0,
-        copies.front()->mirror_on(node.id) == nullptr, node.description.board.is_impaired(),
-        state::memory_share(
-            node, draft.base().usage_of(node.id).expected_memory_bytes(draft.cluster().get()) +
-                      state::expected_memory_bytes({})),
-        node.meta.created_index);
-  };
+// Prefers a node that has most of the data already. Among equal ones, the scheduler chooses.
+NodeId choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
+                        const VolumeCopies& copies, const std::map<NodeId, uint32_t>& failures) {
   const OwnerCheck owners(draft, liveness, copies);
-  Ref<Node> best;
-  for (const Ref<Node>& node : draft.nodes()) {
-    if ((!best || rank(*node) < rank(*best)) &&
-        why_not_owner(draft, liveness, copies, owners, *node).empty())
-      best = node;
+  std::map<std::pair<uint32_t, bool>, std::vector<NodeId>> ranked;
+  std::vector<Ref<Node>> nodes = draft.nodes();
+  std::ranges::sort(nodes, {}, [](const Ref<Node>& node) { return node->meta.created_index; });
+  for (const Ref<Node>& node : nodes) {
+    if (!why_not_owner(draft, liveness, copies, owners, *node).empty()) continue;
+    ranked[{failures.contains(node->id) ? failures.at(node->id) : 0,
+            copies.front()->mirror_on(node->id) == nullptr}]
+        .push_back(node->id);
   }
-  return best;
+  return ranked.empty() ? NodeId() : owners.best_of(ranked.begin()->second);
+}
+
+bool awaits_drain(const VolumeCopy& copy) {
+  return copy.state == CopyState::kBound && !copy.move && copy.move_error.empty();
+}
+
+// The largest tasks choose first, as with the scheduler.
+VolumeCopies copies_to_drain(const state::Draft& draft, NodeId node) {
+  std::multimap<int64_t, Ref<VolumeCopy>, std::greater<>> sorted;
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
+    if (!awaits_drain(*copy)) continue;
+    int64_t bytes = 0;
+    for (const Ref<Task>& task : state::tasks_using(draft, *copy))
+      bytes = std::max(bytes, state::expected_memory_bytes(*task, draft.cluster().get()));
+    sorted.emplace(bytes, copy);
+  }
+  return std::ranges::to<VolumeCopies>(std::views::values(sorted));
 }
 
 }  // namespace
@@ -159,13 +171,13 @@ void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id
   const Ref<Node> node = draft.node(id);
   if (!node || node->spec.availability != NodeAvailability::kDrain) return;
   MountIndex mounts(draft);
-  for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
+  for (const Ref<VolumeCopy>& listed : copies_to_drain(draft, id)) {
     const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
-    if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;
+    if (!awaits_drain(*copy)) continue;
     const VolumeCopies copies = mounts.group_of(copy);
     if (!check_movable(draft, liveness, copies).ok()) continue;
-    if (const Ref<Node> to = choose_new_owner(draft, liveness, copies, failures))
-      start_move(draft, copies, to->id, true, prng);
+    if (const NodeId to = choose_new_owner(draft, liveness, copies, failures); !to.empty())
+      start_move(draft, copies, to, true, prng);
   }
 }
 
