@@ -20,6 +20,7 @@
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/runtime/host_cleanup.h"
 #include "platform/linux/volumes/copy_tree.h"
+#include "services/daemon/alerting/history_files.h"
 
 namespace es::daemon {
 
@@ -258,7 +259,7 @@ Status DataDirectory::erase() {
     log_.warn("cannot write the leave marker", {{"error", marked.error()}});
   ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_file(settings_.membership_backup_path()));
-  ES_CHECK(os::remove_file(settings_.data_dir + kHistoryFile));
+  ES_CHECK(HistoryFiles(settings_.data_dir).remove());
   ES_CHECK(os::remove_file(config::stored_channels_in(settings_.data_dir)));
   ES_CHECK(remove_damaged_store());
   ES_CHECK(renewal_.discard());

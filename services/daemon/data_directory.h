@@ -20,8 +20,6 @@
 
 namespace es::daemon {
 
-constexpr const char* kHistoryFile = "/problem-history";  // see HistoryReplica
-
 class DataDirectory {
  public:
   // `settings` outlives this object.

@@ -1,9 +1,6 @@
 #include "services/daemon/alerting/history_replica.h"
 
-#include "core/wire/codec.h"
 #include "platform/linux/crypto/random.h"
-#include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/file.h"
 
 namespace es::daemon {
 
@@ -18,22 +15,14 @@ Result<crypto::Aead> history_key(const Resources& node) {
 }  // namespace
 
 HistoryReplica::HistoryReplica(const Resources& resources)
-    : node_(resources),
-      path_(node_.settings.data_dir + kHistoryFile),
-      tracker_(crypto::OsRandom().next()) {
-  // Without the file, the problems that last are posted once more.
-  static_cast<void>(load().ok());
+    : node_(resources), files_(node_.settings.data_dir), tracker_(crypto::OsRandom().next()) {
+  // Without the files, the problems that last are posted once more.
+  if (const Result<crypto::Aead> key = history_key(node_); key.ok()) {
+    for (const wire::ProblemHistory& saved : files_.load(*key))
+      tracker_.merge(saved, node_.loop.now(), false);
+  }
   saved_hash_ = tracker_.hash();
   saved_alerts_hash_ = tracker_.hash(true);
-}
-
-Status HistoryReplica::load() {
-  ES_TRY(const std::string sealed, os::read_file(path_, 256 << 10));
-  ES_TRY(const crypto::Aead key, history_key(node_));
-  ES_TRY(const std::string bytes, key.open(sealed, ""));
-  ES_TRY(const auto saved, wire::decode<wire::ProblemHistory>(bytes));
-  tracker_.merge(saved, node_.loop.now(), false);
-  return {};
 }
 
 void HistoryReplica::publish() {
@@ -81,9 +70,9 @@ void HistoryReplica::save() {
   saved_alerts_hash_ = tracker_.hash(true);
   pace_.add_write(now);
   writer_.start(
-      [this, bytes = wire::encode(tracker_.history())](const loop::Job&) -> Status {
+      [this, history = tracker_.history()](const loop::Job&) -> Status {
         ES_TRY(const crypto::Aead key, history_key(node_));
-        return os::write_file_atomically(path_, key.seal(bytes, ""), 0600);
+        return files_.save(key, history);
       },
       [this](const Status& written) {
         if (!written.ok())

@@ -6,6 +6,7 @@
 #include "core/alerting/save_pace.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/timer.h"
+#include "services/daemon/alerting/history_files.h"
 #include "services/daemon/resources.h"
 
 namespace es::daemon {
@@ -26,11 +27,10 @@ class HistoryReplica {
 
  private:
   void send(NodeId to, const wire::HistorySync& sync) const;
-  Status load();
   void save();
 
   const Resources& node_;
-  const std::string path_;
+  HistoryFiles files_;  // Only the job of `writer_` uses it after the start.
   alerting::ProblemTracker tracker_;
   uint64_t published_hash_ = 0;  // 0: some manager may lack a part
   uint64_t saved_hash_ = 0;

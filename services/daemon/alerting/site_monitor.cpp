@@ -6,7 +6,6 @@
 #include "core/alerting/task_failures.h"
 #include "core/membership/lifecycle.h"
 #include "core/model/problem_kinds.h"
-#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/shared/status/problems.h"
@@ -57,7 +56,7 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
 void remove_history_of_worker(const Resources& node) {
   const Member* const member = node.member.get();
   if (member == nullptr || member->node().membership().role != NodeRole::kWorker) return;
-  if (const Status removed = os::remove_file(node.settings.data_dir + kHistoryFile); !removed.ok())
+  if (const Status removed = HistoryFiles(node.settings.data_dir).remove(); !removed.ok())
     node.log.warn("cannot remove the history of problems", {{"error", removed.error()}});
 }
 

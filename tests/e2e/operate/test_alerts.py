@@ -103,14 +103,18 @@ def test_history(lab, hooks, team):
         assert 0 < lab["m2"].get(f"/edgeswarm/v1/readings/{node['ID']}/history")["MemoryPermille"][-1] < 1000
 
 
+def history_files(board):
+    return [path for name in ("problem-history", "problem-history.2") if (path := pathlib.Path(board.data_dir, name)).exists()]
+
+
 def test_alert_outlasts_leader_and_site(lab, hooks, team):
     """Neither a new leader nor a power cut of the site repeats an alert, or loses its end."""
     since = wait_quiet(lab)
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
     posted_at = time.time() - (time.monotonic() - hooks.wait_for(TEAM, "ERROR service nowhere: ", since).at)
     wait_for("the saved alert",
-             lambda: all(os.path.getmtime(f"{lab[name].data_dir}/problem-history") > posted_at - 0.01 for name in MANAGERS))
-    assert b"nowhere" not in pathlib.Path(lab["m1"].data_dir, "problem-history").read_bytes()
+             lambda: all(any(os.path.getmtime(one) > posted_at - 0.01 for one in history_files(lab[name])) for name in MANAGERS))
+    assert not any(b"nowhere" in one.read_bytes() for one in history_files(lab["m1"]))
     leader = lab.leader()
     leader.stop_daemon()
     lab.leader(30)
@@ -245,7 +249,6 @@ def test_manager_is_replaced(lab, hooks, team):
     lab["m3"].power_off()
     hooks.wait_for(TEAM, "EVENT node m3: it was down for too long", since, 90)
     wait_for("the history on the new manager", lambda: "node m3: " in lab["w1"].es("status", "--since", "1h"))
-    history = pathlib.Path(lab["m3"].data_dir, "problem-history")
-    assert history.exists()
+    assert history_files(lab["m3"])
     lab["m3"].power_on()
-    wait_for("the demoted manager to forget the history", lambda: not history.exists(), 90)
+    wait_for("the demoted manager to forget the history", lambda: not history_files(lab["m3"]), 90)
