@@ -79,9 +79,8 @@ Result<std::string> generated_profile(const std::string& path, const std::string
 
 // Returns the profile as NetworkManager's own library reads it. That needs no daemon, and so touches no link.
 Result<std::string> loaded_form(const std::string& profile, const std::string& uuid) {
-  const auto answer =
-      os::ask_program({"nmcli", "--offline", "connection", "modify", "connection.timestamp", "0"},
-                      {.input = profile, .timeout = seconds(30)});
+  const auto answer = os::ask_program({"nmcli", "--offline", "connection", "modify"},
+                                      {.input = profile, .timeout = seconds(30)});
   if (answer.ok() && answer->exit_code == 0 && has_line(answer->output, "uuid=" + uuid))
     return answer->output;
   return precondition("nmcli cannot load a copy of it");
