@@ -57,7 +57,7 @@ class Difference:
         text = f"{self.aspect}{f' after {self.event}' * has_history}: {self.compose or '-'} | {self.ours or '-'}"
         text = re.sub(rf"(?<![a-z])({'|'.join(SERVICES)})\b", "SERVICE", text)
         text = re.sub(r"(version|edition) \d+", r"\1 N", text)
-        return re.sub(r"mark-SERVICE:\d+( mark-SERVICE:\d+)*", "marks", text)
+        return re.sub(r"(SERVICE/)?mark-SERVICE:\d+( (SERVICE/)?mark-SERVICE:\d+)*", "marks", text)
 
 
 def deny_all_names(server):

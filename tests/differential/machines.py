@@ -17,7 +17,7 @@ mkdir -p srv etc work
 echo nameserver {SWITCH_ADDRESS} >etc/resolv.conf
 mount -n --bind srv /srv
 mount -n -t overlay -o lowerdir=/etc,upperdir=etc,workdir=work,index=off none /etc
-for directory in /run /opt /var/lib /media; do mount -n -t tmpfs -o mode=755 none $directory; done
+for directory in /run /opt /var/lib /media /dev/shm; do mount -n -t tmpfs -o mode=755 none $directory; done
 mkdir /media/memory
 """
 

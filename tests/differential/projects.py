@@ -4,6 +4,7 @@ A day is a list of steps in plain JSON. Each has an `event`, the Compose file at
 project's other files. An event that hits one service names it as `service`. PROJECT and IMAGE are replaced when a day is played.
 """
 import json
+import operator
 
 from hypothesis import strategies
 
@@ -12,7 +13,7 @@ STATIC_PREFIX = "172.29.7.1"  # The number of the service follows.
 INTERNET_CLIENT = "203.0.113.9"  # also in program.sh
 GUEST = f"service:{SERVICES[0]}"  # This `network_mode` shares the network of the first service.
 EVENTS = ("deploy again", "edit keys", "edit files", "move tag", "pull", "crash", "finish", "stop and start", "stop container",
-          "reboot", "power cut", "remove and deploy")
+          "reboot", "power cut", "remove and deploy", "add a service")
 
 # In the tables, @ is the name of the service, and # its number. A key with a slash belongs to the top level; None removes a key.
 # Without the short monitor period, each deploy would take five seconds longer.
@@ -67,6 +68,14 @@ FILES = (
     {"tmpfs": ["/mnt/tmpfs"]}, {"tmpfs": ["/mnt/tmpfs-owned:uid=1000,mode=700"]},
     {"secrets": ["password"], "/secrets": {"password": {"file": "./password"}}},
     {"configs": [{"source": "rules", "target": "/mnt/config"}], "/configs": {"rules": {"file": "./rules"}}},
+)
+# Services see each other's files through these. Each side makes the directory `disk`.
+SHARED_FILES = (
+    {"volumes": ["/srv/PROJECT/apps/@:/mnt/nested"]}, {"volumes": ["/srv/PROJECT/apps:/mnt/parent"]},
+    {"volumes": ["/srv/PROJECT/apps:/mnt/parent-ro:ro"]}, {"volumes": ["/srv/PROJECT/disk/@:/mnt/nested-in-device"]},
+    {"volumes": ["/dev/shm/PROJECT:/mnt/shm"]}, {"volumes": ["/etc/PROJECT:/mnt/etc"]},
+    {"volumes": ["memory:/mnt/memory"], "/volumes": {"memory": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}}},
+    {"volumes": ["disk:/mnt/device"], "/volumes": {"disk": {"driver_opts": {"type": "none", "o": "bind", "device": "/srv/PROJECT/disk"}}}},
 )
 
 
@@ -131,7 +140,7 @@ def document_of(fragments_by_service):
 
 
 def day_of(count, services, common, events):
-    services = [own + common for own in services[:count]]
+    services, later = ([own + common for own in part] for part in (services[:count], services[count:]))
     day = [{"event": "deploy", "document": document_of(services), "edition": 1}]
     for event, number, fragment in events:
         if event is None:
@@ -139,6 +148,8 @@ def day_of(count, services, common, events):
         number %= len(services)
         if event == "edit keys":
             services[number] = services[number][1:] + [fragment]
+        if event == "add a service" and later:
+            services.append(later.pop(0))
         day.append({"event": event, "document": document_of(services), "edition": day[-1]["edition"] + (event == "edit files")})
         if event in ("crash", "finish", "stop container"):
             day[-1]["service"] = SERVICES[number]
@@ -153,6 +164,7 @@ def days():
     def several(count, element):
         return strategies.lists(element, min_size=count, max_size=count)
     fragment = strategies.sampled_from(({},) + (PORTS + NAMES + FILES + LIFE) * 2 + PROCESS)
-    event = strategies.tuples(strategies.sampled_from((None, *EVENTS)), strategies.integers(0, len(SERVICES) - 1), fragment)
-    return strategies.builds(day_of, strategies.sampled_from((1, 2, 2, 3)), several(len(SERVICES), several(6, fragment)),
-                             several(1, fragment), several(4, event))
+    event = strategies.tuples(strategies.sampled_from((None, *EVENTS, "add a service")), strategies.integers(0, len(SERVICES) - 1), fragment)
+    service = strategies.builds(operator.add, several(6, fragment), several(2, strategies.sampled_from(({},) * 4 + SHARED_FILES)))
+    return strategies.builds(day_of, strategies.sampled_from((1, 2, 2, 3)), several(len(SERVICES), service), several(1, fragment),
+                             several(4, event))

@@ -28,6 +28,8 @@ class Side:
     def begin(self, project, image):
         self.project, self.image = project, image
         self.directory = pathlib.Path(self.first.directory, project)
+        for board in self.boards:
+            pathlib.Path(board.directory, "srv", project, "disk").mkdir(parents=True)
         self.starts = set()  # They identify the processes that ran after the last step.
 
     def end(self):

@@ -1,10 +1,10 @@
-"""Six fixed days of the differential test (docs/internals/testing.md): Docker Compose and two boards must agree on each."""
+"""Seven fixed days of the differential test (docs/internals/testing.md): Docker Compose and two boards must agree on each."""
 import os
 
 import pytest
 
 from differential.comparison import Comparison
-from differential.projects import GUEST, STATIC_PREFIX, day_of
+from differential.projects import GUEST, SHARED_FILES, STATIC_PREFIX, day_of
 from lib.lab import CACHE
 
 PUBLISHED = {"ports": ["810#:800#"]}
@@ -23,6 +23,7 @@ DAYS = {
     "devices": ([[{"user": "1000"}, DATA, {"ports": ["700#:700#/udp"]}], [PUBLISHED, {"environment": {"BIND": "hostname"}}]],
                 ["edit keys", "crash"]),
     "finished service": ([[{"restart": "on-failure"}], []], ["finish", "deploy again", "finish", "stop and start", "stop container"]),
+    "shared files": ([[SHARED_FILES[0]], [*SHARED_FILES[3:]], [SHARED_FILES[2], *SHARED_FILES[4:]]], ["add a service", "edit files"]),
 }
 
 
@@ -36,6 +37,6 @@ def comparison(lab):
 @pytest.mark.parametrize("name", DAYS)
 def test_both_sides_agree(comparison, name):
     services, events = DAYS[name]
-    day = day_of(len(services), services, [], [(event, 0, {}) for event in events])
+    day = day_of(len(services) - events.count("add a service"), services, [], [(event, 0, {}) for event in events])
     differences = comparison.play(day, is_wanted=lambda _: True, stop_early=False)
     assert [f"{one.kind} [{one.service}, step {len(one.day)}] {one.error}" for one in differences] == []
