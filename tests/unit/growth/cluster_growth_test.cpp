@@ -27,6 +27,8 @@ struct Swarm {
     Cluster cluster;
     cluster.id = ClusterId::draw(prng);
     draft.put(cluster);
+    // A leader runs the control loop only when the tables have their cluster.
+    REQUIRE_FALSE(tables.apply(1, state::Change{{}, {}, draft.take_actions()}).refused);
     for (int i = 0; has_nodes && i < 8; ++i) {
       Node node;
       node.id = NodeId::draw(prng);
