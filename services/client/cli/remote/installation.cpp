@@ -28,9 +28,10 @@ package= program=
 case $(dpkg-query -W -f '${db:Status-Status}' edgeswarm 2>/dev/null) in
   half-* | unpacked) found=no ;;
   installed | triggers-*)
-    package=$(dpkg-query -W -f '${Version}' edgeswarm) program=$(edgeswarm --version) ;;
+    package=$(dpkg-query -W -f '${Version}' edgeswarm)
+    program=$(edgeswarm --version | cut -d' ' -f2) ;;
 esac
-echo "$found,$(dpkg --print-architecture 2>/dev/null),$package,${program#* }")sh";
+echo "$found,$(dpkg --print-architecture 2>/dev/null),$package,$program")sh";
 
 // Arguments: the package, and how its version must compare with `running`, which the caller sets.
 // dpkg does not learn of an `upgrade`, so it would replace the program with an older one.
