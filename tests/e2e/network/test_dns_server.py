@@ -80,7 +80,7 @@ def test_local_server(lab):
 
 # Prints the status of each response. Then it goes beyond the limits for connections and queries.
 ABUSE = r"""
-import socket
+import socket, time
 SERVER = ("127.0.0.11", 53)
 HEADER, TAIL = b"\0\1\1\0\0\1" + bytes(6), b"\0\1\0\1"
 datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -93,8 +93,9 @@ for message in (HEADER + b"\xc0\x0c" + TAIL,  # a name that points to itself
     with socket.create_connection(SERVER, 5) as stream:
         stream.sendall(len(message).to_bytes(2, "big") + message)
         print(datagrams.recv(512)[3] & 15, stream.recv(512)[5] & 15)
-for _ in range(65):
+for _ in range(257):
     datagrams.sendto(HEADER + b"\6silent\0" + TAIL, SERVER)
+    time.sleep(0.001)  # The buffer of the server's socket has no room for all.
 print(datagrams.recv(512)[3] & 15)
 streams = [socket.create_connection(SERVER, 5) for _ in range(9)]
 print(streams[-1].recv(1))
