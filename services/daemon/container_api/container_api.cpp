@@ -107,6 +107,8 @@ std::function<Status(std::string_view)> response_sink(const loop::Job& job, cons
     if (!lent->socket) {
       ES_TRY(*lent, begin_response(job, call.responder, headers));
     }
+    // A client would take a body for the response to its next request.
+    if (call.request.method == "HEAD") return {};
     const os::BlockingSocket client(lent->socket.get(), milliseconds(lent->timeout_ms),
                                     &job.cancellation());
     const Status sent =

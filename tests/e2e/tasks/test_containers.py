@@ -6,6 +6,7 @@ import pty
 import select
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import termios
@@ -122,6 +123,17 @@ def test_copy(lab, client, box):
     with open(victim) as file:
         assert file.read() == "mine"
     client("exec", box, "rm", "-r", "/data/tree")
+
+
+def test_head_has_no_body(lab):
+    """`docker cp` asks for the path first, and sends its next request over the same connection."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(20 * TIMEOUT_SCALE)
+        connection.connect(lab["m1"].socket_path)
+        connection.sendall(f"HEAD /containers/{lab.tasks['m1']['ID']}/archive?path=/ HTTP/1.1\r\nHost: a\r\n\r\n"
+                           "GET /_ping HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".encode())
+        head, _, rest = connection.makefile("rb").read().partition(b"\r\n\r\n")
+    assert b"X-Docker-Container-Path-Stat" in head and rest.startswith(b"HTTP/1.1 200 ")
 
 
 def test_inspect_and_signal(client, box):
