@@ -60,6 +60,9 @@ ROWS = (
         "A deploy is refused if a service would start without its data, as after you rename a directory, "
         "or if an edit meets a file that a container has changed.",
         "The board has its own copy of the project. [The refusal](../run/compose.md) names the choices."),
+    Row(r"command after (add a service|edit keys): - \| fails",
+        "A new mount is refused if the data that it needs is on several boards already.",
+        "Its service would silently see only a part.", lambda one: "to let it see one board" in one.error),
     Row(r"data /mnt/anonymous after remove and deploy: - \| marks",
         "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
         "Some changes need `stack rm`, and must not empty a database."),

@@ -23,7 +23,8 @@ DAYS = {
     "devices": ([[{"user": "1000"}, DATA, {"ports": ["700#:700#/udp"]}], [PUBLISHED, {"environment": {"BIND": "hostname"}}]],
                 ["edit keys", "crash"]),
     "finished service": ([[{"restart": "on-failure"}], []], ["finish", "deploy again", "finish", "stop and start", "stop container"]),
-    "shared files": ([[SHARED_FILES[0]], [*SHARED_FILES[3:]], [SHARED_FILES[2], *SHARED_FILES[4:]]], ["add a service", "edit files"]),
+    "shared files": ([[SHARED_FILES[0], SHARED_FILES[3]], [*SHARED_FILES[4:]], [SHARED_FILES[2], *SHARED_FILES[4:]]],
+                     ["add a service", "edit files"]),
 }
 
 
