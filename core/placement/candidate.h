@@ -32,7 +32,7 @@ struct Candidate {
   NodeState state = NodeState::kUnknown;
   Resources free;                               // allocatable minus the reservations in the tables
   const state::NodeUsage* committed = nullptr;  // use in the tables; valid until they change
-  state::NodeUsage drafted;                     // changes by the draft; may be negative
+  state::NodeUsage drafted;                     // by the draft and by moves; may be negative
 
   bool has_inventory = false;  // see Liveness::has_inventory()
   bool is_isolated = false;    // see state::is_isolated()
