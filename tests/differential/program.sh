@@ -74,7 +74,7 @@ mode %n=%A' "$path"
     fi
     echo "writable $path=$(touch "$path/.$PROBE_START" && rm "$path/.$PROBE_START" && echo yes)"
     [ ! -e "$path/file" ] || echo "content $path=$(cat "$path/file")"
-    echo "data $path=$(cd "$path" && grep -H . mark-* */mark-* | xargs)"
+    echo "data $path=$(cd "$path" && grep -H . -- mark-* */mark-* | xargs)"
   done
 }
 

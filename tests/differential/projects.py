@@ -164,7 +164,8 @@ def days():
     def several(count, element):
         return strategies.lists(element, min_size=count, max_size=count)
     fragment = strategies.sampled_from(({},) + (PORTS + NAMES + FILES + LIFE) * 2 + PROCESS)
-    event = strategies.tuples(strategies.sampled_from((None, *EVENTS, "add a service")), strategies.integers(0, len(SERVICES) - 1), fragment)
+    kind = strategies.sampled_from((None, *EVENTS, "add a service"))
+    event = strategies.tuples(kind, strategies.integers(0, len(SERVICES) - 1), fragment)
     service = strategies.builds(operator.add, several(6, fragment), several(2, strategies.sampled_from(({},) * 4 + SHARED_FILES)))
     return strategies.builds(day_of, strategies.sampled_from((1, 2, 2, 3)), several(len(SERVICES), service), several(1, fragment),
                              several(4, event))
