@@ -1,12 +1,26 @@
 #include "core/allocator/address_pool.h"
 
 #include <algorithm>
+#include <iterator>
 #include <type_traits>
 
 #include "core/model/static_address.h"
 #include "core/state/addresses.h"
 
 namespace es::allocator {
+
+namespace {
+
+// So many addresses after a static one are allocated last, because owners go on counting from there,
+// in ones or in tens, when they add a service.
+constexpr uint32_t kSparedAddresses = 16;
+
+bool is_spared(const std::set<uint32_t>& static_addresses, uint32_t address) {
+  const auto next = static_addresses.lower_bound(address);
+  return next != static_addresses.begin() && address - *std::prev(next) <= kSparedAddresses;
+}
+
+}  // namespace
 
 NetworkAddress address_in(const Network& network, uint32_t address) {
   const uint32_t prefix_bits = network.spec.ingress ? 32 : network.subnet.prefix_bits;
@@ -72,16 +86,19 @@ std::optional<uint32_t> AddressPool::allocate(const Network& network, uint32_t l
   const std::vector<uint32_t> reserved = addresses_in(network.spec.labels, kReservedAddressesLabel);
   const uint32_t count = last_usable - first_usable + 1;
   uint32_t next = last < first_usable || last >= last_usable ? first_usable : last + 1;
-  for (uint32_t i = 0; i < count; ++i) {
-    const Key candidate{network.id, next};
-    if (next != network.spec.gateway && !is_allocated(candidate) && !static_.contains(next) &&
-        std::ranges::count(reserved, next) == 0) {
-      allocated_.insert(candidate);
-      return next;
+  std::optional<uint32_t> chosen;
+  for (uint32_t i = 0; i < count; ++i, next = next == last_usable ? first_usable : next + 1) {
+    if (next == network.spec.gateway || is_allocated({network.id, next}) ||
+        static_.contains(next) || std::ranges::contains(reserved, next))
+      continue;
+    if (!is_spared(static_, next)) {
+      chosen = next;
+      break;
     }
-    next = next == last_usable ? first_usable : next + 1;
+    if (!chosen) chosen = next;
   }
-  return std::nullopt;
+  if (chosen) allocated_.insert({network.id, *chosen});
+  return chosen;
 }
 
 }  // namespace es::allocator

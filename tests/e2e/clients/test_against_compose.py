@@ -16,7 +16,7 @@ MEMORY = {"volumes": ["/media/memory/PROJECT-@:/mnt/absolute-memory"], "tmpfs": 
 # Each day has the fragments of each service, and its events. An event hits the first service; `edit keys` drops its first fragment.
 DAYS = {
     "names and ports": ([[PUBLISHED, {"container_name": "PROJECT-own-@"}], [PUBLISHED], [{"scale": 2}]], ["move tag", "pull", "crash"]),
-    "static addresses": ([[STATIC, PUBLISHED], [STATIC]], ["crash", "reboot", "edit keys"]),
+    "static addresses": ([[STATIC, PUBLISHED], [STATIC], [STATIC]], ["add a service", "crash", "reboot", "edit keys"]),
     "shared network": ([[{"user": "1000"}, PUBLISHED], [{"network_mode": GUEST}], []], ["edit keys", "stop and start", "crash"]),
     "files": ([[DATA, MEMORY, {"env_file": ["app.env"]}], [{"scale": 2}, DATA]],
               ["edit files", "crash", "power cut", "remove and deploy"]),

@@ -7,6 +7,7 @@
 #include "core/allocator/subnet.h"
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
+#include "core/model/static_address.h"
 #include "doctest.h"
 
 namespace es::allocator {
@@ -145,6 +146,23 @@ TEST_CASE("tasks get addresses only from the chosen part of the subnet, without 
   bench.run(draft);
   for (const char* expected : {"10.255.0.4", "10.255.0.6", "10.255.0.7", "none"})
     CHECK(address_of(bench.place(bench.assigned())) == expected);
+}
+
+TEST_CASE("the addresses that follow a static one go to tasks only when no other is free") {
+  Bench bench;
+  bench.shrink_ingress(27);
+  Service service = *bench.tables.service(bench.service.id);
+  service.spec.labels[kAddressesLabel] = "10.255.0.4,10.255.0.5";
+  state::Draft draft(bench.tables);
+  draft.put(service);
+  bench.run(draft);
+  std::string order;
+  for (int i = 0; i < 28; ++i) {
+    const std::string address = address_of(bench.place(bench.assigned()));
+    order += " " + address.substr(address.rfind('.') + 1);
+  }
+  CHECK(order ==
+        " 2 3 22 23 24 25 26 27 28 29 30 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 none");
 }
 
 TEST_CASE("a network gets the first free range, or the one that was asked for") {
