@@ -150,6 +150,10 @@ std::map<NodeId, uint64_t> Dispatcher::sessions() const {
 
 void Dispatcher::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { track(altered); }, event);
+  if (const auto* release = std::get_if<state::Altered<StackRelease>>(&event))
+    have_host_paths_changed_ |=
+        std::ranges::any_of(release->object().services,
+                            [](const ServiceSpec& one) { return has_host_paths(*one.task); });
   keepers_.on_event(event);
   shared_writers_.on_event(event);
   dependencies_.on_event(event);
@@ -305,10 +309,15 @@ void Dispatcher::update_mount_sources(const state::Tables& tables) {
   }
   if (!std::exchange(have_host_paths_changed_, false)) return;
   std::set<std::string> paths;
-  for (const auto& [id, service] : tables.rows<Service>()) {
-    for (BindSource& one : host_paths_of(*service->spec.task)) {
+  const auto add_paths = [&](const ServiceSpec& spec) {
+    for (BindSource& one : host_paths_of(*spec.task)) {
       if (paths.size() < kMaxHostPaths) paths.insert(std::move(one.path));
     }
+  };
+  for (const auto& [id, service] : tables.rows<Service>()) add_paths(service->spec);
+  // The first service of a release chooses the node for those that share its data.
+  for (const auto& [id, release] : tables.rows<StackRelease>()) {
+    if (is_under_way(release->phase)) std::ranges::for_each(release->services, add_paths);
   }
   if (std::ranges::equal(paths, host_paths_)) return;
   host_paths_ = {paths.begin(), paths.end()};

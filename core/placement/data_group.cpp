@@ -1,6 +1,8 @@
 #include "core/placement/data_group.h"
 
 #include <algorithm>
+#include <functional>
+#include <memory>
 #include <set>
 
 #include "core/base/text.h"
@@ -44,13 +46,35 @@ struct Group {
   std::vector<BindSource> places;  // of all, by shared_places()
 };
 
-Group group_of(const state::Draft& draft, const Service& service, const Task& task) {
+// Returns the services as they will be after the releases that are updating; a new one has no ID.
+std::vector<Ref<Service>> upcoming_services(const state::Draft& draft) {
+  std::vector<Ref<Service>> all = draft.services();
+  for (const Ref<StackRelease>& release : draft.all<StackRelease>()) {
+    if (release->phase != ReleasePhase::kUpdating) continue;
+    for (size_t i = 0; i < release->services.size(); ++i) {
+      const ServiceSpec& spec = release->services[i];
+      const Ref<Service> present = draft.service_by_name(spec.name);
+      Service next = present ? *present : Service();
+      next.spec = spec;
+      if (release->plans[i].is_spread) next.data_rule = DataRule::kSpread;
+      (present ? *std::ranges::find(all, present->id, &Service::id) : all.emplace_back()) =
+          std::make_shared<const Service>(std::move(next));
+    }
+  }
+  return all;
+}
+
+enum class View { kPresent, kUpcoming };
+
+Group group_of(const state::Draft& draft, const Service& service, const Task& task, View view) {
   Group group{{}, {}, shared_places(service, *task.spec)};
   if (is_tied_by_data(draft, service)) group.ties = ties_of(draft, task);
   if (group.ties.empty() && group.places.empty()) return group;
+  const std::vector<Ref<Service>> all =
+      view == View::kUpcoming ? upcoming_services(draft) : draft.services();
   std::vector<Ref<Service>>& others = group.others;
   for (size_t known = SIZE_MAX; std::exchange(known, others.size()) != others.size();) {
-    for (const Ref<Service>& other : draft.services()) {
+    for (const Ref<Service>& other : all) {
       if (other->id == service.id || others.size() == kMaxGroupServices ||
           std::ranges::contains(others, other))
         continue;
@@ -107,6 +131,12 @@ std::string misfit_of(const state::Draft& draft, const Task& own,
   return {};
 }
 
+// Keeps those of `passing` that are wanted, if any is.
+template <class IsWanted>
+void prefer(std::vector<size_t>& passing, IsWanted is_wanted) {
+  if (std::ranges::any_of(passing, is_wanted)) std::erase_if(passing, std::not_fn(is_wanted));
+}
+
 // Replicas that share a node choose one with room for them all, if there is one.
 void prefer_room_for_replicas(const Service& own, const std::vector<Ref<Service>>& group,
                               const Task& task, const Candidates& candidates,
@@ -119,11 +149,8 @@ void prefer_room_for_replicas(const Service& own, const std::vector<Ref<Service>
   };
   add_replicas(own);
   for (const Ref<Service>& service : group) add_replicas(*service);
-  std::vector<size_t> roomy = passing;
-  std::erase_if(roomy, [&](size_t i) {
-    return !state::fits(candidates.all()[i].room_for(task), {}, needed);
-  });
-  if (!roomy.empty()) passing = std::move(roomy);
+  prefer(passing,
+         [&](size_t i) { return state::fits(candidates.all()[i].room_for(task), {}, needed); });
 }
 
 // Returns true if a task that cannot run at `home` may choose another node for the services that
@@ -165,6 +192,44 @@ NodeId node_with_data_of(const state::Draft& draft, const Service& service) {
   return last ? last->node_id : NodeId();
 }
 
+std::set<NodeId> nodes_with_copies(const state::Draft& draft, const std::vector<BindSource>& data) {
+  std::set<NodeId> nodes;
+  for (const BindSource& one : data) {
+    for (const Ref<VolumeCopy>& copy : draft.copies_named(one.path)) {
+      if (copy->state == CopyState::kBound)
+        nodes.insert(copy->move ? copy->move->to : copy->node_id);
+    }
+  }
+  return nodes;
+}
+
+// A release gives its services their turns one after another. The first would bind a new volume
+// anywhere, and a later one, which has other data or constraints, could then run nowhere. This is only a
+// preference, because the tasks that the release will replace still hold their room.
+void prefer_upcoming_group(const state::Draft& draft, const Service& service, const Task& task,
+                           const Candidates& candidates, std::vector<size_t>& passing) {
+  const auto is_updating = [](const Ref<StackRelease>& one) {
+    return one->phase == ReleasePhase::kUpdating;
+  };
+  if (passing.size() < 2 || std::ranges::none_of(draft.all<StackRelease>(), is_updating)) return;
+  const Group group = group_of(draft, service, task, View::kUpcoming);
+  if (group.others.empty()) return;
+  std::set<NodeId> with_data = nodes_with_copies(draft, group.ties);
+  std::set<NodeId> with_tasks;
+  for (const Ref<Service>& other : group.others) {
+    if (other->id.empty()) continue;
+    if (const Ref<Task> last = task_with_kept_volumes(draft, other->id))
+      with_data.insert(last->node_id);
+    if (other->spec.task == draft.service(other->id)->spec.task)
+      with_tasks.insert_range(nodes_of(draft, *other));
+  }
+  for (const std::set<NodeId>* nodes : {&with_data, &with_tasks})
+    prefer(passing, [&](size_t i) { return nodes->contains(candidates.all()[i].node->id); });
+  prefer(passing, [&](size_t i) {
+    return misfit_of(draft, task, group.others, candidates.all()[i]).empty();
+  });
+}
+
 // A release starts an owner before it makes an existing service its guest. Elsewhere than on the node
 // with that service's data, the owner could bind a volume, and the two would never meet.
 std::string keep_with_future_guests(const state::Draft& draft, const Task& owner,
@@ -203,37 +268,29 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
   if (!service || candidates.all().size() < 2) return {};
   if (std::string why = keep_with_future_guests(draft, task, candidates, passing); !why.empty())
     return why;
-  const auto [group, data, places] = group_of(draft, *service, task);
-  if (group.empty() && !(is_tied_by_data(draft, *service) && state::has_affinity(draft, task)))
+  const auto [group, data, places] = group_of(draft, *service, task, View::kPresent);
+  if (group.empty() && !(is_tied_by_data(draft, *service) && state::has_affinity(draft, task))) {
+    prefer_upcoming_group(draft, *service, task, candidates, passing);
     return {};
+  }
 
   // A node that takes no tasks holds nobody else, or a release would not free a slot.
   std::set<size_t> homes;
-  const auto add_home = [&](NodeId node) {
-    if (const auto index = candidates.index_of(node);
-        index && candidates.all()[*index].is_available())
-      homes.insert(*index);
-  };
-  for (const BindSource& one : data) {
-    for (const Ref<VolumeCopy>& copy : draft.copies_named(one.path)) {
-      if (copy->state == CopyState::kBound) add_home(copy->move ? copy->move->to : copy->node_id);
+  const auto add_homes = [&](const std::set<NodeId>& nodes) {
+    for (const NodeId node : nodes) {
+      if (const auto index = candidates.index_of(node);
+          index && candidates.all()[*index].is_available())
+        homes.insert(*index);
     }
-  }
+  };
+  add_homes(nodes_with_copies(draft, data));
   std::vector<std::string> names;
   for (const Ref<Service>& other : group) {
     if (names.size() < 4) names.push_back(other->spec.name);
-    for (const Ref<Task>& one : draft.tasks_of_service(other->id)) {
-      if (state::holds_reservation(*one) && one->desired_state <= TaskState::kComplete)
-        add_home(one->node_id);
-    }
+    add_homes(nodes_of(draft, *other));
   }
   // The first replica of a reader chooses for the others, and for a writer that is yet to come.
-  if (homes.empty() && !is_tied_by_data(draft, *service)) {
-    for (const Ref<Task>& one : draft.tasks_of_service(service->id)) {
-      if (state::holds_reservation(*one) && one->desired_state <= TaskState::kComplete)
-        add_home(one->node_id);
-    }
-  }
+  if (homes.empty() && !is_tied_by_data(draft, *service)) add_homes(nodes_of(draft, *service));
   if (const auto index = candidates.index_of(state::affinity_node(draft, task))) {
     homes = {*index};
     if (std::ranges::count(passing, *index) == 0 &&
@@ -245,6 +302,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
     return homes.empty() ? !(misfit = misfit_of(draft, task, group, candidates.all()[i])).empty()
                          : !homes.contains(i);
   });
+  prefer_upcoming_group(draft, *service, task, candidates, passing);
   if (passing.size() > 1) prefer_room_for_replicas(*service, group, task, candidates, passing);
   if (!passing.empty()) return {};
   const std::string shared =
@@ -262,7 +320,7 @@ std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& 
   std::vector<BindSource> sources = host_paths_of(*task.spec);
   const Ref<Service> service = draft.service(task.service_id);
   if (!service) return sources;
-  for (const Ref<Service>& other : group_of(draft, *service, task).others)
+  for (const Ref<Service>& other : group_of(draft, *service, task, View::kUpcoming).others)
     sources.append_range(host_paths_of(*other->spec.task));
   return sources;
 }

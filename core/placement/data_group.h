@@ -23,7 +23,7 @@ bool shares_data(const TaskSpec& first, const TaskSpec& second);
 // Returns the newest task of the service that has left anonymous volumes on its node; null if none has.
 state::Ref<Task> task_with_kept_volumes(const state::Draft& draft, ServiceId service);
 
-// Returns the host paths of the task and of its group.
+// Returns the host paths of the task and of its group, with those that a release is about to add.
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task);
 
 }  // namespace es::placement

@@ -34,6 +34,8 @@ bool belongs_to_each_board(const std::string& path) {
          (is_system_file(path) && !is_system_path(path));
 }
 
+}  // namespace
+
 std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service) {
   std::set<NodeId> nodes;
   for (const state::Ref<Task>& task : draft.tasks_of_service(service.id)) {
@@ -42,8 +44,6 @@ std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service) {
   }
   return nodes;
 }
-
-}  // namespace
 
 bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>& second) {
   return std::ranges::any_of(first, [&](const BindSource& a) {

@@ -14,6 +14,9 @@
 
 namespace es::placement {
 
+// Returns the nodes on which the service has tasks that run, or are about to.
+std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service);
+
 // Returns true if one of the two writes something that the other has. A view of a directory of the
 // system that only reads, as monitors have it, has nothing merely as a parent.
 bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>& second);
