@@ -28,7 +28,8 @@ ROWS = (
     Row(r"data /layer after .*: marks \| -",
         "A program that starts again has lost what it wrote outside of its volumes. Compose restarts the same container.",
         "Each start is a new task, which may be on another board. Compose loses these files, too, at each update.",
-        lambda one: one.event in ("crash", "finish", "stop and start", "reboot", "power cut") or has_ended(one)),
+        lambda one: one.event in ("crash", "finish", "stop and start", "reboot", "power cut") or has_ended(one)
+        or "links" in one.keys and has_new_link_target(one)),
     Row(r"running after (reboot|power cut): 0 \| [12]",
         "A service that was running returns after a reboot, whatever its `restart`.", "Nobody is on site to start it.",
         lambda one: one.keys.get("restart") in (None, "no", "on-failure") and not has_ended(one)),
@@ -151,13 +152,16 @@ ROWS = (
         "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
         "The files [travel with the stack](../run/compose.md#relative-bind-mounts), so an edit can be rolled back.",
         lambda one: has_project_files(one.keys)),
-    Row(r"owner /mnt/relative(-absent|-file)?: 0:0 \| .*|(writable|data) /mnt/relative(-absent)?( after .*)?: - \| (yes|marks)",
+    Row(r"owner /mnt/relative(-absent|-file)?: 0:0 \| .*|(writable|data) /mnt/relative(-absent)?( after .*)?: (-|marks) \| (yes|marks)",
         "A writable relative bind mount belongs to the `user` of its first container, which can therefore write to it.",
-        "The owners on your computer mean nothing on a board.", lambda one: "'user'" in str(one.day)),
-    Row(r"process after edit keys: same \| new",
-        "When a stack begins or ceases to use the host's network, processes or IPC, its other services restart, too.",
+        "The owners on your computer mean nothing on a board.",
+        lambda one: "'user'" in str(one.day) and (one.aspect.startswith("owner") or set(one.compose.split()) < set(one.ours.split()))),
+    Row(r"process after (edit keys|add a service): same \| new",
+        "When a stack begins or ceases to use the host's network, processes or IPC, or to share a relative directory, "
+        "its other services may restart.",
         "They [share a board](../run/compose.md#composes-defaults) while it does.",
-        lambda one: uses_the_host(one.day[-2]) != uses_the_host(one.day[-1])),
+        lambda one: uses_the_host(one.day[-2]) != uses_the_host(one.day[-1])
+        or shares_project_files(one.day[-2], one.service) != shares_project_files(one.day[-1], one.service)),
     Row(r"process after edit keys: (new, )?same \| new",
         "When the number of replicas of a service with data rises above 1, or returns to it, its first replica restarts, too.",
         "Its replicas share a board while there are several.", lambda one: "scale" in edited_keys(one) and "volumes" in one.keys),
@@ -209,6 +213,11 @@ def shared_networks(difference):
 
 def uses_the_host(step):
     return any(keys.get(key) == "host" for keys in step["document"]["services"].values() for key in ("network_mode", "pid", "ipc"))
+
+
+def shares_project_files(step, service):
+    users = [name for name, keys in step["document"]["services"].items() if "./data:/mnt/relative" in keys.get("volumes", ())]
+    return service in users and len(users) > 1
 
 
 def edited_keys(difference):

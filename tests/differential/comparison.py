@@ -81,7 +81,8 @@ def differing_keys(theirs, ours):
     for cause in DIVERGENCES:
         if causes := [key for key in keys if key[1] == cause]:
             return causes
-    keys = [key for key in keys if not (key[1].startswith(("data /layer", "data /mnt/tmpfs")) and (key[0], "process") in keys)]
+    ends_with_process = ("data /layer", "data /mnt/tmpfs", "data /mnt/memory")
+    keys = [key for key in keys if not (key[1].startswith(ends_with_process) and (key[0], "process") in keys)]
     return [key for key in keys if not key[1].startswith(("peer", "client address")) or (key in theirs and key in ours)]
 
 

@@ -64,6 +64,8 @@ def seen_by_program(side, name, container, services, targets):
     addresses = answer.pop("addresses").split()
     if "network_mode" in services[name]:
         del answer["default source"]
+    elif side.has_random_host_address and len(services[name].get("networks", ())) > 1:
+        answer["default source"] = "that of the host name"  # This is what edgeswarm promises.
     if "fixed" in services[owner].get("networks", ()):
         yield "interface address", "static address" if static_address in addresses else "own address"
         addresses.append(static_address)

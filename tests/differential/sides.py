@@ -20,6 +20,8 @@ Container = collections.namedtuple("Container", "service id board")
 class Side:
     """Subclasses give `COMMANDS`, `call`, `containers` (those that run), `is_busy`, `stop_containers` and `remove_project`."""
 
+    has_random_host_address = False  # Whether the host name of a program in several networks leads to any of its addresses.
+
     def __init__(self, *boards):
         self.boards, self.first = boards, boards[0]
         # A machine dies with the thread that has started it, so one thread does all the work of a side.
@@ -114,6 +116,7 @@ class Side:
 
 class Compose(Side):
     COMMANDS = {"up": "up -d", "pull": "up -d --pull always", "stop": "stop", "start": "start", "down": "down"}
+    has_random_host_address = True
 
     def call(self, *words):
         environment = {"PATH": os.environ["PATH"], "DOCKER_HOST": f"unix://{self.first.socket_path}", "HOME": self.first.directory}
