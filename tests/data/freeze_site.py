@@ -98,9 +98,20 @@ def form_cluster(lab):
     return manager
 
 
-def release(lab, sequence):
-    site.publish(lab, site.create_bundle(lab, sequence, "-i", image(lab, "app:1", f"image-{sequence}")))
+def release(lab, sequence, *flags):
+    site.publish(lab, site.create_bundle(lab, sequence, "-i", image(lab, "app:1", f"image-{sequence}"), *flags))
     site.wait_for_start(lab["m1"], f"image-{sequence} secret-{sequence} config")
+
+
+def run_import(manager):
+    """The job never runs again, so only the cluster's row keeps its peak. Returns a repair for its volume."""
+    manager.es("service", "create", "--name", "import", "--mode", "replicated-job", "--container-label", "edgeswarm.binds=shared",
+               "--mount", "type=bind,source=/bin/busybox,target=/busybox,readonly", "--mount", "source=imported,target=/data",
+               "tools:1", "/busybox", "dd", "if=/dev/zero", "of=/dev/null", f"bs={site.IMPORT_MIB}M", "count=1")
+    version = manager.get("/swarm")["Version"]
+    wait_for("the stored peaks", lambda: manager.get("/swarm")["Version"] != version, 400, 5)
+    marked, = (one["Name"] for one in manager.get("/edgeswarm/v1/channels/volumes") if one["Name"].startswith("imported@"))
+    return f"move {marked} m1"
 
 
 def set_up(lab):
@@ -113,6 +124,7 @@ def set_up(lab):
     manager.es("stack", "deploy", "-c", f"{lab.directory}/laptop/notes.yaml", "notes")
     anonymous, = set(lab["w1"].es("volume", "ls", "-q").split()) - {"shop_data"}
     wait_for("the tie of the anonymous volume", lambda: anonymous in manager.es("volume", "ls"), 30, 0.5)
+    repair = run_import(manager)
     manager.es("node", "update", "--availability", "active", "--label-add", "power=ups", "m1")
     manager.es("stack", "deploy", "-c", f"{lab.directory}/laptop/tools.yaml", "tools")
     manager.es("service", "run", "tools_nightly")
@@ -120,7 +132,8 @@ def set_up(lab):
     lab.write("w1/data/volumes/shop_data/_data/resting", os.urandom(RESTING_BYTES))
 
     manager.es("backup", "schedule", *key_flags(lab), "--node", "w1", "--dir", site.BACKUP_DIRECTORY, "--allow-system-disk", "@daily")
-    release(lab, 2)
+    release(lab, 2, "--repair", repair)
+    wait_for("the repair", lambda: site.repair_outcomes(manager) == ["done"], 60, 0.5)
     manager.es("backup", "run")
     assert list(pathlib.Path(lab.directory).glob("disk/*/*-base-*")), "no backup is differential"
     back_up(manager, name="laptop/manual.backup")
@@ -128,9 +141,12 @@ def set_up(lab):
                                               for mirror in copy.get("Mirrors", [])), 60)
     manager.es("volume", "verify", "shop_data")
 
-    site.create_bundle(lab, 3, "-i", image(lab, "app:1", "image-3"))
+    site.create_bundle(lab, 3, "-i", image(lab, "app:1", "image-3"), "--repair", repair)
     lab.write("laptop/reports/shop-7.json", manager.es("site", "report"))
-    lab.write("frozen.json", json.dumps({"level": upgrade_state(manager)["FeatureLevel"], "specifications": site.specifications(manager)}))
+    history = manager.json_lines("status", "--since", "1h")
+    wait_for("both files of the history", pathlib.Path(manager.data_dir, "problem-history.2").exists, 90, 1)
+    lab.write("frozen.json", json.dumps({"level": upgrade_state(manager)["FeatureLevel"], "specifications": site.specifications(manager),
+                                         "command": next(one for one in history if one["Name"] == "import")}))
 
 
 def main():

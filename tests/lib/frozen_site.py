@@ -12,6 +12,7 @@ from .webhooks import Webhooks
 TAR = ("tar", "--sparse", "--xattrs", "--xattrs-include=*", "--numeric-owner")
 CHANNEL_URL = f"http://{SWITCH_ADDRESS}:8000/shop-7.bundle"
 BACKUP_DIRECTORY = "/mnt/edgeswarm-backups"
+IMPORT_MIB = 60  # the memory that the job `import` takes
 CONTEXTS = "laptop/.config/edgeswarm/contexts.json"
 # It runs the last word, the remote command, against the board that an earlier word names.
 SSH = """#!/bin/sh
@@ -79,6 +80,10 @@ def wait_for_start(board, line):
         assert lines[-1:] == [line], lines
         return lines
     return wait_for(f"the line {line!r}", served, 60, 0.2)
+
+
+def repair_outcomes(manager):
+    return [repair["Outcome"] for channel in json.loads(manager.es("site", "report"))["Channels"] for repair in channel.get("Repairs", ())]
 
 
 def specifications(manager):

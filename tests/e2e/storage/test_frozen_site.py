@@ -21,6 +21,7 @@ from lib.waiting import wait_for
 
 COMMIT = os.environ.get("ES_FROZEN_SITE", "0b7c5728")
 HAS_NOTES = COMMIT not in ("0b7c5728", "d29bef3e")
+HAS_IMPORT = HAS_NOTES and COMMIT != "ac887033"
 FROZEN = pathlib.Path(ROOT, f"tests/data/site-{COMMIT}")
 FIRST, SECOND, THIRD = (f"image-{number} secret-{number} config" for number in (1, 2, 3))
 
@@ -60,9 +61,15 @@ def expect_data_outside_of_named_volumes(lab):
     lab["m1"].wait_running("notes_app", 1, 60)
     for path in ("/host/starts", "/anonymous/starts"):
         assert lab["m1"].es("exec", "notes_app", "/busybox", "cat", path).split()[:2] == ["start", "start"]
-    anonymous, = set(lab["w1"].es("volume", "ls", "-q").split()) - {"shop_data"}
+    anonymous, = set(lab["w1"].es("volume", "ls", "-q").split()) - {"shop_data", "imported"}
     for name in ("/mnt/notes", anonymous):
         assert extract(lab, lab.path / "laptop/manual.backup", name).extractfile("./starts").read() == b"start\n"
+
+
+def expect_peak_and_history(lab):
+    peaks = {one["Name"]: one["PeakMemoryBytes"] for one in lab["m1"].get("/edgeswarm/v1/usage")["Services"]}
+    assert peaks["import"] >= site.IMPORT_MIB << 20
+    assert lab.frozen["command"] in lab["m1"].json_lines("status", "--since", f"{50 * 365 * 24}h")
 
 
 def test_start_on_trial(lab):
@@ -97,6 +104,8 @@ def test_nothing_has_changed(lab):
     assert [node["Description"]["Engine"]["Labels"] for node in lab["m1"].get("/nodes")] == [{"room": "office"}] * 2
     if HAS_NOTES:
         expect_data_outside_of_named_volumes(lab)
+    if HAS_IMPORT:
+        expect_peak_and_history(lab)
 
 
 def test_context(lab):
@@ -170,6 +179,7 @@ def test_bundles(lab):
     for path, line in ((f"{lab.path}/laptop/3.bundle", THIRD), (site.create_bundle(lab, 4), "image-3 secret-4 config")):
         site.publish(lab, path)
         site.wait_for_start(lab["m1"], line)
+        assert site.repair_outcomes(lab["m1"]) == ["done"] * HAS_IMPORT, "the third bundle repeats a repair, which must not run again"
 
 
 def test_no_problem_remains(lab):
