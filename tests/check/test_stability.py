@@ -113,5 +113,5 @@ def test_no_frozen_site_has_changed():
     """A site that is frozen again hides each fault in opening the earlier one."""
     data = ROOT / "tests/data"
     listed = {name: digest for digest, name in map(str.split, (data / "sites.sha256").read_text().splitlines())}
-    assert {name.partition("/")[0] for name in listed} >= {"site-0b7c5728", "site-d29bef3e", "site-ac887033"}
+    assert {name.partition("/")[0] for name in listed} >= {"site-0b7c5728", "site-d29bef3e", "site-ac887033", "site-cd7b4386"}
     assert {str(path.relative_to(data)): hashlib.sha256(path.read_bytes()).hexdigest() for path in data.glob("site-*/*")} == listed
