@@ -62,8 +62,11 @@ ROWS = (
         "or if an edit meets a file that a container has changed.",
         "The board has its own copy of the project. [The refusal](../run/compose.md) names the choices."),
     Row(r"command after (add a service|edit keys): - \| fails",
-        "A new mount is refused if the data that it needs is on several boards already.",
-        "Its service would silently see only a part.", lambda one: "to let it see one board" in one.error),
+        "A deploy is refused if services must now share a board, but their data is on several. "
+        "It waits if a constraint excludes that board.",
+        "A service would silently see only a part.",
+        lambda one: "to let it see one board" in one.error or "must run on one node, but volume" in one.error
+        or "no progress" in one.error and pinned_services(one.day[-1]) > pinned_services(one.day[-2])),
     Row(r"data /mnt/anonymous after remove and deploy: - \| marks",
         "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
         "Some changes need `stack rm`, and must not empty a database."),
@@ -213,6 +216,10 @@ def shared_networks(difference):
 
 def uses_the_host(step):
     return any(keys.get(key) == "host" for keys in step["document"]["services"].values() for key in ("network_mode", "pid", "ipc"))
+
+
+def pinned_services(step):
+    return {name for name, keys in step["document"]["services"].items() if "node.role" in str(keys["deploy"])}
 
 
 def shares_project_files(step, service):
