@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/shared_volume.h"
 #include "core/model/task_volumes.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -65,9 +66,7 @@ std::vector<BindSource> shared_places(const Service& service, const TaskSpec& sp
         places.push_back({std::move(path), !mount.read_only});
       continue;
     }
-    Volume volume{mount.source, mount.volume.labels, mount.volume.driver.options};
-    if (volume.is_tmpfs()) volume.options.clear();
-    if (is_bindable(volume)) places.push_back({mount.source, !mount.read_only});
+    if (gathers_tasks(mount)) places.push_back({mount.source, !mount.read_only});
   }
   std::erase_if(places, [](const BindSource& one) { return belongs_to_each_board(one.path); });
   return places;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/shared_volume.h"
 #include "core/model/task_volumes.h"
 #include "core/state/constraint.h"
 #include "core/state/new_task.h"
@@ -12,6 +13,11 @@
 namespace es::state {
 
 namespace {
+
+bool is_shared_volume(const Mount& mount) {
+  return mount.is_volume() && !mount.source.empty() && !mount.source.contains("{{") &&
+         gathers_tasks(mount);
+}
 
 // Before DataRule existed, only a release with several replicas and no affinity shows `spread: true`.
 bool is_spread(const Draft& draft, const Service& service) {
@@ -41,7 +47,8 @@ bool has_implied_affinity(const Draft& draft, NamedSpec member) {
       service && service->spec.mode.replicated ? slot_count_of(service->spec.mode) : 0;
   const uint64_t limit = spec.placement.max_replicas;
   return count > 1 && (limit == 0 || limit >= count) && !is_spread(draft, *service) &&
-         std::ranges::any_of(node_local_data(spec), &BindSource::is_written);
+         (std::ranges::any_of(node_local_data(spec), &BindSource::is_written) ||
+          std::ranges::any_of(spec.container.mounts, is_shared_volume));
 }
 
 bool shares_network(const Draft& draft, NamedSpec service) {

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/host_path.h"
 #include "core/model/mount.h"
+#include "core/model/shared_volume.h"
 #include "core/model/stack.h"
 #include "core/model/volume.h"
 #include "services/client/compose/extension.h"
@@ -54,8 +55,7 @@ std::vector<std::string> node_local_data(const StackService& service) {
         source.contains("{{") && (source.contains(".Task.") || source.contains(".Node."));
     if (source.empty() || is_for_one_task) continue;
     if (mount.is_volume()) {
-      if (is_bindable({source, mount.volume.labels, mount.volume.driver.options}))
-        titles.push_back("volume " + source);
+      if (gathers_tasks(mount)) titles.push_back("volume " + source);
     } else if (!mount.read_only && (!has_shared_paths || service.is_relative(mount))) {
       titles.push_back(source);
     }

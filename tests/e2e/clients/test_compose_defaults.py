@@ -47,6 +47,20 @@ def test_second_replica_sees_the_files_and_leaves_the_others_alone(lab, board):
     board.es("stack", "rm", "r")
 
 
+@pytest.mark.parametrize("name, replicas, spreads", [("deployed", 4, False), ("scaled", 1, False), ("apart", 4, True)])
+def test_volume_in_memory_gathers_its_users(board, name, replicas, spreads):
+    user = {"volumes": ["cache:/cache"], "deploy": QUICKLY}
+    services = {"web": {**user, "scale": replicas}} | ({"worker": user} if spreads else {})
+    code, said = deploy(board, name, services, volumes={"cache": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}},
+                        **{"x-edgeswarm": {"spread": spreads}})
+    assert code == 0, said
+    board.es("service", "scale", f"{name}_web=4")
+    board.es("exec", f"{name}_web.1", "touch", "/cache/session")
+    seen = {board.es("exec", f"{name}_web.{slot}", "ls", "/cache") for slot in range(1, 5)}
+    board.es("stack", "rm", "--detach=false", name)
+    assert seen == ({"session", ""} if spreads else {"session"})
+
+
 def test_constraints_without_a_common_board(board):
     services = {"a": on("m1", pid="host"), "b": on("w1")}
     code, said = deploy(board, "c", services, "--dry-run")
