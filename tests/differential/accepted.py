@@ -70,6 +70,10 @@ ROWS = (
     Row(r"data /mnt/anonymous after remove and deploy: - \| marks",
         "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
         "Some changes need `stack rm`, and must not empty a database."),
+    Row(r"data /mnt/memory after .*: - \| marks",
+        "A tmpfs volume that several tasks share keeps its files through an update.", "They are replaced one after another.",
+        lambda one: is_deploy(one.day[-1]) and one.event != "remove and deploy"
+        and sum(replica_count(keys) for keys in one.services.values() if "memory:/mnt/memory" in keys.get("volumes", ())) > 1),
     Row(r"multicast between tasks: arrives \| is lost",
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
         "[the host's network, or a list of peers](../run/networks.md#multicast-and-ros-2).",
@@ -218,6 +222,10 @@ def uses_the_host(step):
     return any(keys.get(key) == "host" for keys in step["document"]["services"].values() for key in ("network_mode", "pid", "ipc"))
 
 
+def replica_count(keys):
+    return keys.get("scale", keys["deploy"].get("replicas", 1))
+
+
 def pinned_services(step):
     return {name for name, keys in step["document"]["services"].items() if "node.role" in str(keys["deploy"])}
 
@@ -229,8 +237,8 @@ def shares_project_files(step, service):
 
 def edited_keys(difference):
     old, new = difference.day[-2]["document"]["services"][difference.service], difference.keys
-    old, new = ({**keys, "scale": keys.get("scale", keys["deploy"].get("replicas", 1)), "constraints": keys["deploy"].get("placement"),
-                 "deploy": None} for keys in (old, new))
+    old, new = ({**keys, "scale": replica_count(keys), "constraints": keys["deploy"].get("placement"), "deploy": None}
+                for keys in (old, new))
     old, new = ({**keys, "volumes": sorted(keys.get("volumes", ())), "restart": keys.get("restart", "").replace("unless-stopped", "always")}
                 for keys in (old, new))
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
