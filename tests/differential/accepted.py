@@ -70,9 +70,9 @@ ROWS = (
     Row(r"data /mnt/anonymous after remove and deploy: - \| marks",
         "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
         "Some changes need `stack rm`, and must not empty a database."),
-    Row(r"data /mnt/memory after .*: - \| marks",
-        "A tmpfs volume that several tasks share keeps its files through an update.", "They are replaced one after another.",
-        lambda one: is_deploy(one.day[-1]) and one.event != "remove and deploy"
+    Row(r"data /mnt/memory after .*: (- \| marks|marks \| -)",
+        "A shared tmpfs volume keeps its files through an update, but not if all its tasks end at once.", "It lasts while one runs.",
+        lambda one: (is_deploy(one.day[-1]) and one.event != "remove and deploy" if one.ours else one.event in ("crash", "finish"))
         and sum(replica_count(keys) for keys in one.services.values() if "memory:/mnt/memory" in keys.get("volumes", ())) > 1),
     Row(r"multicast between tasks: arrives \| is lost",
         "Multicast and broadcasts do not pass between tasks. ROS 2 and other users of DDS need "
