@@ -124,6 +124,15 @@ def history(lab):
     row("disk, a day with 50 entries in the history", written * 25 / 1e6, "MB", 1, 2)
 
 
+def managers_with_tasks():
+    with Lab(own_binaries=True) as lab:
+        manager = lab.form(MANAGERS, ())
+        for number in range(16):
+            manager.es("service", "create", "--name", f"s{number}", "--replicas", "3", "--network", "host", *SLEEPER)
+        time.sleep(30)
+        row("PSS, three managers with 48 tasks, together", sum(pss_mib(lab[name].pid) for name in MANAGERS), "MiB", 21, 1)
+
+
 def main():
     seconds = runs(30)
     begin(f"idle ({seconds} s watched)")
@@ -135,6 +144,7 @@ def main():
         with_alerts(lab, hooks, seconds)
         workers(lab)
         history(lab)
+    managers_with_tasks()
 
 
 main()
