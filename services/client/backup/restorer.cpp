@@ -259,7 +259,7 @@ CopyRecord Restorer::saved_record(const ListedVolume& volume) const {
 
 RestoreSource Restorer::source_of(const ListedVolume& volume) {
   const auto open = [this, volume]() -> Result<std::unique_ptr<layers::ByteSource>> {
-    ES_TRY(auto archive, open_volume(file_, volume.listed, volume.saved));
+    ES_TRY(auto archive, open_volume(file_, volume.listed, volume.saved, ArchiveForm::kForImport));
     return {std::make_unique<WatchedSource>(std::move(archive), read_)};
   };
   return {volume.saved.name, volume.saved.labels, open, saved_record(volume),

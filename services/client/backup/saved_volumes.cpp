@@ -1,6 +1,9 @@
 #include "services/client/backup/saved_volumes.h"
 
+#include <zstd.h>
+
 #include "core/base/printable.h"
+#include "core/base/unset_bytes.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "services/client/backup/snapshot_replay.h"
 
@@ -60,6 +63,40 @@ class WriteCache {
   std::deque<std::pair<WriteLocation, mirrors::Record>> writes_;
 };
 
+// Makes a zstd frame of each chunk.
+class CompressedChunks final : public layers::ByteSource {
+ public:
+  explicit CompressedChunks(std::unique_ptr<layers::ByteSource> from) : from_(std::move(from)) {
+    ES_ASSERT(context_ != nullptr);
+  }
+
+  Result<std::string_view> next() override {
+    ES_TRY(const std::string_view chunk, chunks_.next());
+    if (chunk.empty()) return chunk;
+    resize_unset(frame_, ZSTD_compressBound(chunk.size()));
+    const size_t size = ZSTD_compressCCtx(context_.get(), frame_.data(), frame_.size(),
+                                          chunk.data(), chunk.size(), 1);
+    ES_ASSERT(!ZSTD_isError(size));
+    return std::string_view(frame_).substr(0, size);
+  }
+
+ private:
+  const std::unique_ptr<layers::ByteSource> from_;
+  layers::JoinedChunks chunks_{*from_};
+  const std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> context_{ZSTD_createCCtx(),
+                                                                    ZSTD_freeCCtx};
+  std::string frame_;
+};
+
+// The data of the files in a backup, as it is stored, and as it was read.
+struct WrittenBytes {
+  uint64_t stored = 0;
+  uint64_t plain = 0;
+
+  // Compression costs a tenth of the processor time of a restore, so it must save more than that.
+  bool shrinks() const { return stored < plain - plain / 5; }
+};
+
 Error missing_in_base(const SavedVolume& volume) {
   return invalid("the base lacks volume " + volume.name);
 }
@@ -90,7 +127,8 @@ Result<SavedTree> indexed_tree(BackupReader* base, const SavedVolume& volume) {
 // Applies the changes that the part has for one volume to `tree`.
 Result<SnapshotReplay::Volume> replay_volume(BackupReader& file, const ListedPart& listed,
                                              const std::string& name, SavedTree tree,
-                                             SnapshotReplay::Purpose purpose) {
+                                             SnapshotReplay::Purpose purpose,
+                                             WrittenBytes& written) {
   SnapshotReplay replay(listed.part.volumes, purpose);
   SnapshotReplay::Volume& volume = replay.volume(name);
   volume.tree = std::move(tree);
@@ -98,6 +136,10 @@ Result<SnapshotReplay::Volume> replay_volume(BackupReader& file, const ListedPar
   for (mirrors::RecordReader records(*data);;) {
     ES_TRY(mirrors::LocatedRecord next, records.next());
     if (next.record.kind == 0) break;
+    if (next.record.kind == mirrors::Record::kWrite) {
+      written.stored += next.record.data.size();
+      written.plain += next.record.length;
+    }
     ES_CHECK(replay.add(std::move(next)));
   }
   if (!replay.is_committed()) return invalid("the data from its node is cut off");
@@ -134,12 +176,14 @@ Result<Ranges> check_volumes(const Part& part, layers::ByteSource& data, BackupR
 
 Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
                                                         const ListedPart& listed,
-                                                        const SavedVolume& volume) {
+                                                        const SavedVolume& volume,
+                                                        ArchiveForm form) {
   using enum SnapshotReplay::Purpose;
+  WrittenBytes written;
   SnapshotReplay::Volume saved{SavedTree()};
   if (BackupReader* const base = file.base(); volume.base_part != 0) {
     ES_TRY(const ListedPart* const base_part, base_part_of(base, volume));
-    auto in_base = replay_volume(*base, *base_part, volume.name, {}, kReadBase);
+    auto in_base = replay_volume(*base, *base_part, volume.name, {}, kReadBase, written);
     if (!in_base.ok())
       return prefixed("this backup needs its base " +
                           one_line(file.parts().front().part.base->file) +
@@ -148,10 +192,14 @@ Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
     saved = std::move(*in_base);
     if (!saved.tree) return missing_in_base(volume);
   }
-  ES_TRY(saved, replay_volume(file, listed, volume.name, std::move(*saved.tree), kRead));
-  if (saved.tree)
-    return std::move(*saved.tree)
-        .into_archive(std::move(saved.merge_record), WriteCache(file, listed, volume.base_part));
+  ES_TRY(saved, replay_volume(file, listed, volume.name, std::move(*saved.tree), kRead, written));
+  if (saved.tree) {
+    auto archive = std::move(*saved.tree)
+                       .into_archive(std::move(saved.merge_record),
+                                     WriteCache(file, listed, volume.base_part));
+    if (form == ArchiveForm::kPlain || !written.shrinks()) return archive;
+    return {std::make_unique<CompressedChunks>(std::move(archive))};
+  }
   const std::shared_ptr<layers::ByteSource> data =
       file.open(listed, {*saved.archive_position, listed.end.size_bytes - *saved.archive_position});
   const auto next_record = [data, records = mirrors::RecordReader(*data)]() mutable {

@@ -26,7 +26,8 @@ Status check_volume_on_node(const std::string& endpoint, const std::string& name
 struct RestoreSource {
   std::string name;  // of the volume that gets the data
   Labels labels;     // for a volume that must be created
-  // Returns a tar archive. It is called at most once, after the previous archive was destroyed.
+  // Returns a tar archive, which may be compressed. It is called at most once, after the previous archive
+  // was destroyed.
   std::function<Result<std::unique_ptr<layers::ByteSource>>()> open_archive;
   CopyRecord record = {};  // for a volume that must be created
   std::optional<schema::DirectoryPlace> place =

@@ -120,7 +120,8 @@ Result<std::shared_ptr<backup::BackupReader>> open_named(Call& call, const std::
 
 // The result must not outlive `file`. Damaged data is only a warning here, because the user has named it.
 Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::BackupReader& file,
-                                                const std::string& name, const std::string& node) {
+                                                const std::string& name, const std::string& node,
+                                                backup::ArchiveForm form) {
   std::vector<const backup::ListedPart*> copies;
   for (const backup::ListedPart& listed : file.parts()) {
     const backup::Part& part = listed.part;
@@ -146,13 +147,13 @@ Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::
   ES_TRY(const state::Tables tables, backup::tables_of(file));
   // This authenticates the part, so a damaged one is refused before any volume is changed.
   const auto archive = std::make_shared<std::unique_ptr<layers::ByteSource>>();
-  ES_TRY(*archive, backup::open_volume(file, listed, *volume));
+  ES_TRY(*archive, backup::open_volume(file, listed, *volume, form));
   return backup::RestoreSource{
       name,
       volume->labels,
-      [&file, &listed, volume, archive] {
+      [&file, &listed, volume, archive, form] {
         return *archive ? Result<std::unique_ptr<layers::ByteSource>>(std::move(*archive))
-                        : backup::open_volume(file, listed, *volume);
+                        : backup::open_volume(file, listed, *volume, form);
       },
       volume->record,
       backup::place_of(tables, listed.part, *volume),
@@ -166,7 +167,8 @@ Status restore_from_backup(Call& call, const std::vector<std::string>& words,
   ES_TRY(const auto file, open_named(call, words[0], key_file, backup::Reading::kAsNeeded));
   std::vector<backup::RestoreSource> sources;
   for (size_t i = 1; i < words.size(); ++i) {
-    ES_TRY(sources.emplace_back(), find_saved_volume(call.console, *file, words[i], node));
+    ES_TRY(sources.emplace_back(),
+           find_saved_volume(call.console, *file, words[i], node, backup::ArchiveForm::kForImport));
   }
   // It is new data, or it would be a rival of the volume that is in use, and get its mirror.
   if (!new_name.empty()) sources[0] = {new_name, {}, sources[0].open_archive};
@@ -320,7 +322,8 @@ Result<int> backup_extract(Call& call) {
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
   ES_TRY(const auto file, open_named(call, words[0], key_file, backup::Reading::kAsNeeded));
-  ES_TRY(const auto volume, find_saved_volume(call.console, *file, words[1], node));
+  ES_TRY(const auto volume,
+         find_saved_volume(call.console, *file, words[1], node, backup::ArchiveForm::kPlain));
   ES_TRY(const auto archive, volume.open_archive());
   const auto write = [&](int output) -> Status {
     for (layers::JoinedChunks chunks(*archive);;) {
