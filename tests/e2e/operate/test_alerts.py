@@ -1,5 +1,6 @@
 """Alerts, heartbeats and the history of problems, judged by what receivers with HTTPS get."""
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -27,12 +28,16 @@ def hooks(lab):
         yield started
 
 
-def wait_quiet(lab):
-    """Waits until each problem of an earlier test has ended, and returns the time."""
+def wait_quiet(lab, hooks):
+    """Waits until each problem of an earlier test has ended, and the team has heard so. Returns the time."""
+    def unfinished():
+        heard = {(one["Name"], one["BeganAt"]): one for request in hooks.at(TEAM) for one in json.loads(request.body)["entries"]}
+        return [one for one in lab.leader().get("/edgeswarm/v1/history")
+                if one["Kind"] not in ("kernel-incomplete", "disk-low", "disk-saturated", "memory-pressure")
+                and not ("EndedAt" in one and heard.get((one["Name"], one["BeganAt"]), one)["EndedAt"])]
+
     lab.wait_ready((*MANAGERS, "w1"), 3)
-    wait_for("the end of all problems", lambda: not [
-        one for one in lab.leader().get("/edgeswarm/v1/history")
-        if "EndedAt" not in one and one["Kind"] not in ("kernel-incomplete", "disk-low", "disk-saturated", "memory-pressure")], 240, 0.5)
+    wait_for("the end of all problems", lambda: not unfinished(), 240, 0.5)
     return time.monotonic()
 
 
@@ -79,7 +84,7 @@ def test_add_and_test(lab, hooks, team):
 @pytest.mark.story
 def test_power_cut(lab, hooks, role, team):
     """One message comes within the set time and 15 s, and one when the board is back."""
-    wait_quiet(lab)
+    wait_quiet(lab, hooks)
     board = lab.leader() if role == "leader" else lab["w1"]
     cut_at = time.monotonic()
     lab.lan.unplug(board.port)  # so that the kernel closes none of its connections
@@ -95,7 +100,7 @@ def test_power_cut(lab, hooks, role, team):
 @pytest.mark.story
 def test_history(lab, hooks, team):
     """Each manager knows what came and went, and asks any board for its readings."""
-    wait_quiet(lab)
+    wait_quiet(lab, hooks)
     for name in MANAGERS:
         wait_for("the outage in the history", lambda: "node w1: " in lab[name].es("status", "--since", "24h"))
     assert "node w1: " not in lab["m1"].es("status", "--since", "1s")
@@ -109,7 +114,7 @@ def history_files(board):
 
 def test_alert_outlasts_leader_and_site(lab, hooks, team):
     """Neither a new leader nor a power cut of the site repeats an alert, or loses its end."""
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
     posted_at = time.time() - (time.monotonic() - hooks.wait_for(TEAM, "ERROR service nowhere: ", since).at)
     wait_for("the saved alert",
@@ -130,7 +135,7 @@ def test_alert_outlasts_leader_and_site(lab, hooks, team):
 
 
 def test_without_quorum(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     last = next(lab[name] for name in reversed(MANAGERS) if lab[name] is not lab.leader())
     lost = [lab[name] for name in MANAGERS if lab[name] is not last]
     for board in lost:
@@ -144,7 +149,7 @@ def test_without_quorum(lab, hooks, team):
 
 def test_only_one_manager_returns(lab, hooks, team):
     """After a power cut of the site, it knows its receivers without a quorum."""
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     power_off_site(lab)
     lab["m2"].power_on()
     hooks.wait_for(TEAM, "ERROR as m2 sees it, no quorum", since)
@@ -154,7 +159,7 @@ def test_only_one_manager_returns(lab, hooks, team):
 
 
 def test_failed_test_is_repeated(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab.leader().expect_refusal("has got nothing", "alert", "test", "team")
         assert "alert team gets nothing" in lab.leader().on_board("doctor", "--site").stdout
@@ -163,7 +168,7 @@ def test_failed_test_is_repeated(lab, hooks, team):
 
 
 def test_update_that_goes_back(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     lab["m1"].es("service", "create", "--name", "web", "--update-failure-action", "rollback", "--update-monitor", "1s", *SLEEPER)
     lab["m1"].call("service", "update", "--args", "false", "web")
     hooks.wait_for(TEAM, "EVENT service web: update rolled back", since)
@@ -171,7 +176,7 @@ def test_update_that_goes_back(lab, hooks, team):
 
 
 def test_output_of_a_task_is_redacted(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     lab.leader().es("service", "create", "-d", "--name", "talker", "--health-cmd", "echo password tulip-7; exit 1",
                     "--health-interval", "1s", "--health-retries", "1", "--restart-delay", "1s", "--stop-grace-period", "0s", "busybox",
                     "sleep", "1d")
@@ -183,7 +188,7 @@ def test_output_of_a_task_is_redacted(lab, hooks, team):
 
 def test_receiver_that_hangs(lab, hooks, team):
     """It delays no other receiver, which is told of it, and each manager reports it."""
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     lab["m1"].es("alert", "add", "dead", "--after", "0s", "--url", hooks.url + "/hang")
     lab["m1"].es("service", "create", "-d", "--name", "second", *on("nobody"), *SLEEPER)
     hung = hooks.wait_for("/hang", "service second: ", since)
@@ -197,10 +202,9 @@ def test_receiver_that_hangs(lab, hooks, team):
 
 
 def test_summary_after_uplink_outage(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab["m1"].es("service", "create", "-d", "--name", "brief", *on("nobody"), *SLEEPER)
-        # The message that fails first may be one about the end of an earlier test.
         wait_for("its begin", lambda: any(one["Name"] == "brief" for one in lab["m1"].get("/edgeswarm/v1/history")), 60)
         wait_problem(lab["m1"], "alert-failed", "team")
         # A problem that ends before the receiver's delay is never posted.
@@ -212,7 +216,7 @@ def test_summary_after_uplink_outage(lab, hooks, team):
 
 
 def test_heartbeats_and_silence(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     for name, path in (("checks", "/ping/a"), ("kuma", "/api/push/a?status=up&msg=OK&ping=")):
         lab["m1"].es("alert", "add", name, "--heartbeat", "5s", "--after", "5s", "--url", hooks.url + path)
     assert hooks.wait_for("/ping/a", "edgeswarm ", since).path == "/ping/a"
@@ -243,7 +247,7 @@ def test_ntfy(lab, hooks, team):
 
 @pytest.mark.story
 def test_manager_is_replaced(lab, hooks, team):
-    since = wait_quiet(lab)
+    since = wait_quiet(lab, hooks)
     lab["m1"].es("node", "update", "--label-add", "edgeswarm.manager-candidate=true", "w1")
     lab["m1"].es("swarm", "update", "--managers", "3", "--manager-replace-delay", "10s")
     lab["m3"].power_off()
