@@ -58,7 +58,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   TreeIndex index;
 
   const auto open = [&](const MirrorIds& named) { return MirrorGroup(top + "/mirror", named); };
-  const auto receive = [&](int socket) { return receive_pass(socket, {}, open, cancellation); };
+  const auto receive = [&](int socket) {
+    return receive_pass(socket, {}, open, [] {}, cancellation);
+  };
   feed(bytes, receive);
   // The first mirror is written directly, and then by the log or the journal, as the second is.
   for (const std::string generation : {"", "1"}) {

@@ -296,8 +296,11 @@ Status LocalMirrors::receive(const loop::Job& job, const std::shared_ptr<Claim>&
     if (group.ok()) opened = mirrors;
     return group;
   };
+  // A new mirror is reported before its first pass can commit. The leader forgets a discarded mirror that is
+  // not listed, and this node would then keep it as an old copy.
+  const auto created = [&] { job.post(reread(opened)); };
   const Result<ReceivedPass> pass =
-      receive_pass(socket.get(), claim->sender, open, claim->cancellation);
+      receive_pass(socket.get(), claim->sender, open, created, claim->cancellation);
   socket = {};
   job.post([this, opened, lacks_room = !pass.ok() && pass.error().reason == Reason::kNoRoom] {
     for (const VolumeMirrorId id : opened) slots_[id].lacks_room = lacks_room;

@@ -351,6 +351,7 @@ class PassReceiver {
 };
 
 Result<ReceivedPass> receive_from(RecordStream& stream, NodeId sender, const OpenGroup& open,
+                                  const std::function<void()>& created,
                                   const os::Cancellation& cancellation) {
   ES_TRY(const Hello hello, receive_hello(stream));
   MirrorIds ids;
@@ -361,18 +362,21 @@ Result<ReceivedPass> receive_from(RecordStream& stream, NodeId sender, const Ope
     if (state.damage && state.is_complete()) return refusal_for(*state.damage);
   }
   std::deque<ReceivingMirror> mirrors;
+  bool has_created = false;
   for (const OfferedVolume& offered : hello.volumes) {
     const MirrorDirectory directory = group.directory_of(offered.mirror);
     if (!states.contains(offered.mirror) || !os::exists(directory.data_path())) {
       ES_CHECK(group.recover(cancellation));
       ES_CHECK(directory.create(offered.origin));
       states[offered.mirror] = {offered.origin};
+      has_created = true;
     }
     const MirrorState& state = states.at(offered.mirror);
     if (!state.is_complete()) ES_CHECK(volumes::check_keeps_owners(directory.path()));
     ES_TRY(layers::RootedDir root, layers::RootedDir::open(directory.data_path()));
     mirrors.emplace_back(offered, directory, state, std::move(root));
   }
+  if (has_created) created();
   Result<ReceivedPass> result = PassReceiver(stream, group, mirrors, sender, cancellation).run();
   if (!result.ok()) static_cast<void>(os::remove_tree(group.pending_path()).ok());
   return result;
@@ -381,9 +385,10 @@ Result<ReceivedPass> receive_from(RecordStream& stream, NodeId sender, const Ope
 }  // namespace
 
 Result<ReceivedPass> receive_pass(int socket, NodeId sender, const OpenGroup& open,
+                                  const std::function<void()>& created,
                                   const os::Cancellation& cancellation) {
   RecordStream stream(socket, cancellation);
-  Result<ReceivedPass> result = receive_from(stream, sender, open, cancellation);
+  Result<ReceivedPass> result = receive_from(stream, sender, open, created, cancellation);
   if (result.ok()) return result;
   const Record error{.kind = Record::kError,
                      .type = static_cast<uint32_t>(result.error().code),

@@ -18,11 +18,12 @@ struct ReceivedPass {
 // Returns the group that a sender has named, ready for MirrorGroup::log(). An error ends the pass.
 using OpenGroup = std::function<Result<MirrorGroup>(const MirrorIds&)>;
 
-// Blocks until the pass has ended, and tells the sender of an error. Afterwards, all complete mirrors
+// Blocks until the pass has ended, and tells the sender of an error. It calls `created` before it fills a new mirror. Afterwards, all complete mirrors
 // are what they were, or all have the new copy. If the volumes must not overwrite them, they get a
 // MirrorState::damage. Errors: those of RecordStream, MirrorGroup and `open`; kInvalid; kLimit if the
 // disk is too full; kConflict for mirrors with a damage.
 Result<ReceivedPass> receive_pass(int socket, NodeId sender, const OpenGroup& open,
+                                  const std::function<void()>& created,
                                   const os::Cancellation& cancellation);
 
 }  // namespace es::mirrors

@@ -192,6 +192,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mi
   pass.move = kMove;
   a.local->start_pass(pass);
   CHECK(a.await("caught-up") == " caught-up");
+  b.await("mirrors:1");
   mutate(a.store.data_path("db"), random, 10);
   const std::string data = describe_tree(a.store.data_path("db"));
   a.local->finish_pass(kMirror);
@@ -223,6 +224,16 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mi
   CHECK(a.inventory.at(0).handed_over.empty());
   CHECK(a.store.find("db.old")->set_aside->original_name == "db");
   CHECK(describe_tree(a.store.data_path("db.old")) == data);
+}
+
+// If its card hangs in the commit, the move fails, and the leader must still know the mirror to remove it.
+TEST_CASE_FIXTURE(TwoMirrorNodes, "a new mirror is listed before its first pass commits") {
+  pass.move = kMove;
+  a.local->start_pass(pass);
+  a.await("caught-up");
+  b.await("mirrors:1");
+  CHECK(b.mirrors.at(0).name == "db");
+  CHECK_FALSE(b.mirrors.at(0).is_complete);
 }
 
 TEST_CASE_FIXTURE(TwoMirrorNodes, "a mirror is made under a freeze, and removed") {
@@ -284,6 +295,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "passes that must not succeed") {
   a.local->start_pass(pass);
   if (interrupt) {
     a.await("caught-up");
+    b.await("mirrors:1");
     interrupt();
   }
   a.await("ended:" + expected);
