@@ -201,6 +201,17 @@ def test_leaving_a_silent_log_frees_it(lab, page, dashboard):
     lab["m1"].es("service", "rm", "silent")
 
 
+def test_leaving_a_log_while_its_names_arrive(lab, page):
+    """The reader leaves between the headers and the body."""
+    service = lab["m1"].get("/services/web")["ID"]
+    assert page.evaluate(f"""(async () => {{
+        const [reader, whole] = [new AbortController(), fetch];
+        fetch = (...request) => {{ fetch = whole; return whole(...request).finally(() => reader.abort()); }};
+        await fetchTaskNames('{service}', reader.signal);
+        return reader.signal.aborted;
+    }})()""")
+
+
 def test_six_windows_with_logs(lab, page, dashboard):
     """They share the six connections of one browser."""
     with contextlib.ExitStack() as stack:

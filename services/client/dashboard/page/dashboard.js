@@ -635,7 +635,8 @@ async function followLogs(serviceId) {
 
 // The status has only the tasks that run. Without an answer, a line keeps the start of its task's ID.
 async function fetchTaskNames(serviceId, signal) {
-  const names = await fetch(`tasks?service=${encodeURIComponent(serviceId)}`, {signal}).then(response => response.ok ? response.json() : {}, () => ({}));
+  const names = await fetch(`tasks?service=${encodeURIComponent(serviceId)}`, {signal})
+    .then(response => response.ok ? response.json() : {}).catch(() => ({}));
   for (const [id, name] of Object.entries(names)) taskNames.set(id, name);
   rememberTaskNames();
 }
