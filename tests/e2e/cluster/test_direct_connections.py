@@ -20,6 +20,8 @@ CONTENT = os.urandom(12_000_000)
 @pytest.fixture(scope="module")
 def lab(lab):
     manager = lab.form(("m1",), ("w1",))
+    for board in lab.boards.values():  # The kernel's default buffers can take the whole rest of a paused copy.
+        board.machine.run("sysctl", "-q", *(f"net.ipv4.tcp_{side}mem=4096 65536 1048576" for side in "rw"))
     manager.es("service", "create", "--name", "app", "--constraint", "node.hostname==w1", "--mount", "source=data,target=/data", *SLEEPER)
     pathlib.Path(lab["w1"].data_dir, "volumes/data/_data/file").write_bytes(CONTENT)
     manager.es("exec", "app", "true")  # The link for streams is open then.
