@@ -89,6 +89,8 @@ class ReleaseUndo {
                                   : undo_action(draft_, release_, service, plan.is_step);
     if (action == UndoAction::kRemove && has_kept_dependent(service))
       return UndoAction::kKeepForDependent;
+    if (action == UndoAction::kRemove && plan.is_step && follows_failed_step(service))
+      return UndoAction::kKeepWithoutWayBack;
     if (action == UndoAction::kRollBack && !roll_back_service(service).ok())
       return UndoAction::kKeepWithoutWayBack;
     if (action == UndoAction::kRollBack && is_data_unchanged && !release_.goes_forward())
@@ -198,6 +200,19 @@ class ReleaseUndo {
       return std::ranges::count(dependencies_of(other->spec.task->container.labels),
                                 service.spec.name, &Dependency::service) > 0;
     });
+  }
+
+  // A step that has failed is no way back, also under another name. It is not skipped, because its dependents
+  // would start, and its next attempt would open what this one has written.
+  bool follows_failed_step(const Service& step) const {
+    return step.rollout->stage != RolloutStage::kPending &&
+           std::ranges::any_of(release_.pruned, [&](const std::string& name) {
+             const Ref<Service> old = draft_.service_by_name(name);
+             return old && old->id != step.id && old->has_spec_failed &&
+                    old->stopped_by == StoppedBy::kRelease &&
+                    (was_step(old->spec) || is_awaited(name)) &&
+                    placement::shares_data(*old->spec.task, *step.spec.task);
+           });
   }
 
   // A pruned service must not open data that a service which stays has taken over, in this release or
