@@ -186,7 +186,7 @@ struct MirroredTree {
       if (!is_recovered) ES_CHECK(named.recover(cancellation));
       return named;
     };
-    return receive_pass(socket, {}, open, cancellation);
+    return receive_pass(socket, {}, open, [] {}, cancellation);
   }
   PassSource pass_source() {
     return {source, [this] { return origin; }, index,   settling_delay, comparison_time, comparison,
