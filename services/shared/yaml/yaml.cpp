@@ -89,6 +89,19 @@ class YamlReader {
     return {};
   }
 
+  // A space or a comment ends a plain value, but these do not. With one behind `data:/data`, the volume
+  // would be at another path, and the program's data in no volume.
+  Status check_ends(std::string_view text) const {
+    for (const auto& [character, name] : {std::pair("\u00a0", "no-break space (U+00A0)"),
+                                          {"\u200b", "zero-width space (U+200B)"}}) {
+      if (text.starts_with(character) || text.ends_with(character) ||
+          text.contains(std::string(character) + "#"))
+        return make_error(std::string("the line has a ") + name +
+                          " beside a value; remove it, or put the value in quotes");
+    }
+    return {};
+  }
+
   Status advance() {
     yaml_event_delete(&event_);
     if (yaml_parser_parse(&parser_, &event_) != 0) return {};
@@ -139,6 +152,7 @@ class YamlReader {
     if (event_.type == YAML_SCALAR_EVENT) read_scalar(value, tag);
     if (!value.is_quoted && value.text.contains("\u00a0"))
       ES_CHECK(check_white_space(event_.start_mark, event_.end_mark, /*has_failed=*/false));
+    if (!value.is_quoted) ES_CHECK(check_ends(value.text));
     ES_CHECK(charge_size(value, depth));
     if (event_.type != YAML_SCALAR_EVENT) ES_CHECK(read_children(value, depth + 1));
     if (tag == "!reset") {
