@@ -10,24 +10,29 @@
 
 namespace es::client {
 
-void narrow_for_run(ProjectStack& project, const std::string& service) {
-  std::vector<StackService>& services = project.stack.services;
+std::set<std::string> prerequisites_of(const Stack& stack, const std::string& service) {
   std::set<std::string> needed{service};
-  for (const StackService& one : std::views::reverse(services)) {  // They are in start order.
+  for (const StackService& one : std::views::reverse(stack.services)) {  // They are in start order.
     if (!needed.contains(one.name())) continue;
     for (const Dependency& other : dependencies_of(one.container().labels))
       needed.insert(other.service);
   }
-  std::erase_if(services, [&](const StackService& one) { return !needed.contains(one.name()); });
+  needed.erase(service);
+  return needed;
+}
 
-  ServiceSpec& spec = std::ranges::find(services, service, &StackService::name)->spec;
+void make_template(ServiceSpec& spec) {
   spec.mode = {};
   spec.mode.replicated.emplace().replicas = 0;
   if (spec.endpoint) spec.endpoint->ports.clear();
   std::erase_if(spec.labels, [](const auto& label) {
     return label.first.starts_with("edgeswarm.") && label.first != kInPlaceLabel;
   });
+}
 
+void keep_only(ProjectStack& project, const std::set<std::string>& kept) {
+  std::vector<StackService>& services = project.stack.services;
+  std::erase_if(services, [&](const StackService& one) { return !kept.contains(one.name()); });
   const auto is_mounted = [&](const auto& matches) {
     return std::ranges::any_of(services, [&](const StackService& one) {
       return std::ranges::any_of(one.container().mounts, matches, &Mount::source);

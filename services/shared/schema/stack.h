@@ -24,14 +24,16 @@ struct ReleaseRequest {
   bool is_partial = false;  // stores the contents that the request has, although others are missing
   // The services of the profiles that are not active. None of them is pruned.
   std::vector<std::string> spared;
+  // The only service is created without a release, for `stack run` to copy. So the history and the trial stay.
+  bool is_template = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Stacks", &ReleaseRequest::stacks), field(2, "Origin", &ReleaseRequest::origin),
       field(3, "Prune", &ReleaseRequest::prunes), field(4, "Resolve", &ReleaseRequest::resolve),
       field(5, "Pins", &ReleaseRequest::pins), field(6, "Logins", &ReleaseRequest::logins),
       field(7, "DryRun", &ReleaseRequest::is_dry_run),
-      field(8, "Partial", &ReleaseRequest::is_partial),
-      field(9, "Spared", &ReleaseRequest::spared));
+      field(8, "Partial", &ReleaseRequest::is_partial), field(9, "Spared", &ReleaseRequest::spared),
+      field(10, "Template", &ReleaseRequest::is_template));
 };
 
 // The response to POST /releases and POST /stacks/{name}/rollback.

@@ -1,5 +1,6 @@
 // The commands for stacks.
 
+#include <set>
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/task_settings.h"
@@ -67,7 +68,7 @@ struct DeployOptions {
   bool with_registry_auth = false;
   bool is_in_place = false;
   bool adopts = false;
-  std::string run_service;  // See narrow_for_run(); empty: the whole project is deployed.
+  std::set<std::string> only;  // These services are deployed; empty: all are.
 
   void declare(Syntax& syntax) {
     syntax.flag(
@@ -115,7 +116,8 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
   if (!known.ok()) return known.error();  // after the faults of the files
   if (!options.binds.is_forced)
     ES_CHECK(check_same_project(early, project, planned.stack.services));
-  if (!options.run_service.empty()) narrow_for_run(planned, options.run_service);
+  if (!options.only.empty()) keep_only(planned, options.only);
+  if (request.is_template) make_template(planned.stack.services.front().spec);
   Stack& stack = request.stacks[project.name] = std::move(planned.stack);
   request.spared = project.inactive_services;
   if (!request.prunes) request.spared.clear();
@@ -269,29 +271,45 @@ Result<std::string> deploy_for_run(const Call& call, const std::string& service)
   if (defined == nullptr && service.starts_with(prefix))
     defined = project->document["services"].find(service.substr(prefix.size()));
   if (defined == nullptr) return std::string();
-  DeployOptions options;
-  options.run_service = prefix + defined->key;
+  const std::string name = prefix + defined->key;
   EngineClient engine(call.endpoint);
   ES_TRY(const DeployedServices deployed, deployed_services(engine, project->name));
-  if (deployed.contains(options.run_service) ||
-      engine.get("/services/" + path_escape(service)).ok())
+  if (deployed.contains(name) || engine.get("/services/" + path_escape(service)).ok())
     return std::string();
   for (const compose::Value& profile : (*defined)["profiles"].children)
     project->variables[compose::kProfilesVariable] += "," + profile.text;
-  options.request.resolve = ResolveImage::kChanged;
 
   Console console = call.console;
   console.out = console.err;  // Standard output belongs to the command.
   const Call aside{call.command, {}, console, call.endpoint, call.daemon,
                    nullptr,      {}, {},      call.onboard};
-  StackObjects adopted;
-  ES_TRY(const Submission submitted, submit_project(aside, engine, *project, options, adopted));
-  ReleaseWatch wait;
-  wait.stack = project->name;
-  wait.request_id = submitted.request_id;
-  wait.quiet = true;
-  ES_CHECK(watch_release(aside.console, engine, wait));
-  return options.run_service;
+  DeployOptions options;
+  // Planning changes a project, so each request gets a copy.
+  const auto submit = [&] {
+    StackObjects adopted;
+    compose::Project copy = *project;
+    return submit_project(aside, engine, copy, options, adopted);
+  };
+  compose::Project surveyed = *project;
+  ES_TRY(const Stack stack, compose::plan_stack(surveyed));
+  // A deployed dependency stays as it is, because the files may have a version that was rolled back.
+  for (const std::string& other : prerequisites_of(stack, name)) {
+    if (!deployed.contains(other) &&
+        std::ranges::contains(stack.services, other, &StackService::name))
+      options.only.insert(other);
+  }
+  if (!options.only.empty()) {
+    ES_TRY(const Submission submitted, submit());
+    ReleaseWatch wait;
+    wait.stack = project->name;
+    wait.request_id = submitted.request_id;
+    wait.quiet = true;
+    ES_CHECK(watch_release(aside.console, engine, wait));
+  }
+  options.only = {name};
+  options.request.is_template = true;
+  ES_CHECK(submit());
+  return name;
 }
 
 Result<int> stack_config(Call& call) {

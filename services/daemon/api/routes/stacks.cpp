@@ -45,9 +45,15 @@ void submit_and_respond(const CallPtr& call, orchestrator::Command command,
   });
 }
 
+// These members are as in schema::ReleaseRequest.
+struct Handling {
+  bool is_partial;
+  bool is_template;
+};
+
 // `is_prepared`: the networks, secrets and configs of the request have been stored.
 void carry_out(const CallPtr& call, const std::shared_ptr<planner::ReleaseInputs>& inputs,
-               bool is_partial, bool is_prepared) {
+               Handling handling, bool is_prepared) {
   if (call->cluster.tables() == nullptr) return call->fail(check_manager({}).error());
   const state::Liveness liveness = liveness_of(call->cluster, inputs->readings);
   ES_REPLY_TRY(planner::ReleasePlan plan, call,
@@ -60,11 +66,18 @@ void carry_out(const CallPtr& call, const std::shared_ptr<planner::ReleaseInputs
     return call->reply(json::write(response));
   }
   if (!response.missing.empty()) {
-    if (!is_partial)
+    if (!handling.is_partial)
       return call->reply(json::write(schema::ReleaseResponse{{}, {}, {}, response.missing}));
     const schema::ReleaseResponse rest{{}, plan.preparation_lines, {}, response.missing};
     return submit_in_turn(call, std::move(plan.preparations),
                           [call, rest] { call->reply(json::write(rest)); });
+  }
+  if (plan.preparations.empty() && handling.is_template) {
+    const std::vector<StackRelease>& releases = plan.release.releases;
+    if (releases.size() != 1 || releases[0].services.size() != 1)
+      return call->fail(invalid("a template is one service"));
+    return submit_and_respond(call, orchestrator::CreateService{releases[0].services[0]},
+                              {{}, inputs->lines, plan.warnings, {}});
   }
   if (plan.preparations.empty()) return submit_and_respond(call, std::move(plan.release), response);
   if (is_prepared)
@@ -72,15 +85,14 @@ void carry_out(const CallPtr& call, const std::shared_ptr<planner::ReleaseInputs
         "another command has changed a secret, a config or a network of the stack; deploy again"));
   std::ranges::move(plan.preparation_lines, std::back_inserter(inputs->lines));
   submit_in_turn(call, std::move(plan.preparations),
-                 [call, inputs, is_partial] { carry_out(call, inputs, is_partial, true); });
+                 [call, inputs, handling] { carry_out(call, inputs, handling, true); });
 }
 
 void create_release(const CallPtr& call) {
   ES_REPLY_TRY(auto request, call, call->body_as<schema::ReleaseRequest>());
-  const bool is_partial = request.is_partial;
-  gather_inputs(call, std::move(request), [call, is_partial](const auto& inputs) {
-    carry_out(call, inputs, is_partial, false);
-  });
+  const Handling handling{request.is_partial, request.is_template};
+  gather_inputs(call, std::move(request),
+                [call, handling](const auto& inputs) { carry_out(call, inputs, handling, false); });
 }
 
 // The body is a ReleaseOrigin. ?release= is the number to return to.
