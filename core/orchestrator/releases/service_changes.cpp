@@ -176,6 +176,16 @@ auto gives_up_in(const StackRelease& release) {
   };
 }
 
+// Several services can have one port in host mode, so the first need not wait for the turn of the others.
+bool changes_to_host_mode(const StackRelease& release, const Service& service,
+                          const PublishedPort& port) {
+  const auto next = std::ranges::find(release.services, service.spec.name, &ServiceSpec::name);
+  return port.mode == PublishMode::kIngress && next != release.services.end() && next->endpoint &&
+         std::ranges::any_of(next->endpoint->ports, [&](const PublishedPort& one) {
+           return key_of(one) == key_of(port) && one.mode == PublishMode::kHost;
+         });
+}
+
 // Returns the specification without the ports that claim_ports() takes when its new task serves.
 ServiceSpec without_ports_of_others(const Draft& draft, const StackRelease& release, size_t index) {
   ServiceSpec spec = release.services[index];
@@ -261,7 +271,10 @@ Result<CommandResult> apply_service(Draft& draft, const CommandContext& context,
                                     const StackRelease& release, size_t index) {
   ServiceSpec spec = without_ports_of_others(draft, release, index);
   const ServicePlan& plan = release.plans[index];
-  ES_CHECK(take_ports(draft, context, release, spec, gives_up_in(release)));
+  ES_CHECK(take_ports(
+      draft, context, release, spec, [&](const Service& other, const PublishedPort& port) {
+        return gives_up_in(release)(other, port) || changes_to_host_mode(release, other, port);
+      }));
   ES_CHECK(
       take_addresses(draft, context, release, spec, [&](const Service& other, uint32_t address) {
         const auto next = std::ranges::find(release.services, other.spec.name, &ServiceSpec::name);
