@@ -203,6 +203,17 @@ std::set<NodeId> nodes_with_copies(const state::Draft& draft, const std::vector<
   return nodes;
 }
 
+// A task that an update is about to replace holds no other, unless it has anonymous volumes or mounts their
+// data already. Two services that begin to share data would else each go to the other's old node.
+std::set<NodeId> nodes_that_hold(const state::Draft& draft, const Service& other, const Task& task,
+                                 const std::vector<BindSource>& own_places) {
+  return nodes_of(draft, other, [&](const Task& one) {
+    return one.spec->container.mounts == other.spec.task->container.mounts ||
+           one.status.container.has_kept_volumes || shares_data(*one.spec, *task.spec) ||
+           overlap(shared_places(other, *one.spec), own_places);
+  });
+}
+
 // A release gives its services their turns one after another. The first would bind a new volume
 // anywhere, and a later one, which has other data or constraints, could then run nowhere. This is only a
 // preference, because the tasks that the release will replace still hold their room.
@@ -285,9 +296,10 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
   };
   add_homes(nodes_with_copies(draft, data));
   std::vector<std::string> names;
+  const std::vector<BindSource> own_places = shared_places(*service, *task.spec);
   for (const Ref<Service>& other : group) {
     if (names.size() < 4) names.push_back(other->spec.name);
-    add_homes(nodes_of(draft, *other));
+    add_homes(nodes_that_hold(draft, *other, task, own_places));
   }
   // The first replica of a reader chooses for the others, and for a writer that is yet to come.
   if (homes.empty() && !is_tied_by_data(draft, *service)) add_homes(nodes_of(draft, *service));

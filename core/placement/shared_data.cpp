@@ -1,6 +1,7 @@
 #include "core/placement/shared_data.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "core/base/text.h"
 #include "core/model/shared_volume.h"
@@ -37,10 +38,12 @@ bool belongs_to_each_board(const std::string& path) {
 
 }  // namespace
 
-std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service) {
+std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service,
+                          const std::function<bool(const Task&)>& counts) {
   std::set<NodeId> nodes;
   for (const state::Ref<Task>& task : draft.tasks_of_service(service.id)) {
-    if (state::holds_reservation(*task) && task->desired_state <= TaskState::kComplete)
+    if (state::holds_reservation(*task) && task->desired_state <= TaskState::kComplete &&
+        (!counts || counts(*task)))
       nodes.insert(task->node_id);
   }
   return nodes;
@@ -169,11 +172,27 @@ Status SharedData::check_new_mounts(const Service* before, const Service& servic
     return std::ranges::all_of(needed, [&](const auto& one) { return one.second.contains(node); });
   };
   if (std::ranges::any_of(needed.begin()->second, has_all)) return {};
-  return precondition(
-      "service " + service.spec.name +
-      " can see only one board, but the data that it mounts is on several: " + text_of(needed) +
-      "; to run it on each board, add `deploy: {mode: global}`, under a new name if it exists; to "
-      "let it see one board, add a constraint");
+  return precondition("service " + service.spec.name +
+                      " can see only one board, but the data that it mounts is on several: " +
+                      text_of(needed) + "; " + remedy_for(service, needed));
+}
+
+// Only volumes can move, so they go to the node that has all the other data, if one has.
+std::string SharedData::remedy_for(const Service& service, const Locations& needed) const {
+  const auto is_fixed = [&](const auto& one) {
+    return one.first.starts_with('/') || draft_.copies_named(one.first).empty();
+  };
+  const NodeId home = *std::ranges::find_if(needed, is_fixed)->second.begin();
+  const auto is_away = [&](const auto& one) { return !one.second.contains(home); };
+  if (std::ranges::none_of(needed | std::views::filter(is_away), is_fixed))
+    return "run `edgeswarm volume move " + std::ranges::find_if(needed, is_away)->first + " " +
+           state::hostname_of(draft_, home) + "`, and deploy again";
+  const std::string to_see_one = "to let it see one board, add a constraint";
+  // `stack run` copies a service without tasks, and has only one container.
+  if (service.spec.mode.replicated && slot_count_of(service.spec.mode) == 0) return to_see_one;
+  return std::string("to run it on each board, add `deploy: {mode: ") +
+         (service.spec.mode.replicated_job ? "global-job" : "global") +
+         "}`, under a new name if it exists; " + to_see_one;
 }
 
 }  // namespace es::placement

@@ -3,6 +3,7 @@
 // directory, is on one board (docs/internals/design/volumes.md#bindings). This file says what that
 // is, and finds the data for which it is too late.
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -15,7 +16,8 @@
 namespace es::placement {
 
 // Returns the nodes on which the service has tasks that run, or are about to.
-std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service);
+std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service,
+                          const std::function<bool(const Task&)>& counts = {});
 
 // Returns true if one of the two writes something that the other has. A view of a directory of the
 // system that only reads, as monitors have it, has nothing merely as a parent.
@@ -50,6 +52,7 @@ class SharedData {
   Locations locate(const Service& service, const std::vector<BindSource>& places) const;
   std::set<NodeId> nodes_with(const std::string& place, const Service* writer) const;
   std::string text_of(const Locations& locations) const;
+  std::string remedy_for(const Service& service, const Locations& needed) const;
 
   const state::Draft& draft_;
   std::vector<Member> members_;

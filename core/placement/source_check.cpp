@@ -105,7 +105,9 @@ std::string SourceCheck::obstacle_to_create(const BindSource& source,
       continue;
     if (!has_run) holders.insert(other->node_id);
     obstacle = "was on " + state::hostname_of(draft_, other->node_id) +
-               ", and is missing now; connect its disk";
+               (liveness_.of(other->node_id) == NodeState::kReady
+                    ? ", and is missing now; connect its disk"
+                    : ", which does not answer; bring that node back");
   }
   return obstacle;
 }

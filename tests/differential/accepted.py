@@ -71,7 +71,7 @@ ROWS = (
         "An anonymous volume returns to its service after `stack rm`. After `down`, Compose makes a new one.",
         "Some changes need `stack rm`, and must not empty a database."),
     Row(r"data /mnt/memory after .*: (- \| marks|marks \| -)",
-        "A shared tmpfs volume keeps its files through an update, but not if all its tasks end at once.", "It lasts while one runs.",
+        "A shared tmpfs volume is emptied only if all its tasks end at once, as in an update of all.", "It lasts while one runs.",
         lambda one: (is_deploy(one.day[-1]) and one.event != "remove and deploy" if one.ours else one.event in ("crash", "finish"))
         and sum(replica_count(keys) for keys in one.services.values() if "memory:/mnt/memory" in keys.get("volumes", ())) > 1),
     Row(r"multicast between tasks: arrives \| is lost",

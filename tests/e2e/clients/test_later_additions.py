@@ -44,7 +44,51 @@ def test_new_reader_of_data_on_two_boards_is_refused(lab, board):
     board.es("stack", "deploy", "-c", project(lab, "far", services), "far", timeout=120)
     services["backup"] = IDLE | {"volumes": [f"{top}:/source:ro"]}
     board.expect_refusal(f"{top}/w1 on w1", "stack", "deploy", "-c", project(lab, "far", services), "far")
+    services["backup"]["deploy"] = {"mode": "replicated-job"}
+    board.expect_refusal("{mode: global-job}", "stack", "deploy", "-c", project(lab, "far", services), "far")
+    services["backup"]["deploy"] = {"mode": "global-job"}
+    services["backup"]["command"] = "ls /source"
+    board.es("stack", "deploy", "-c", project(lab, "far", services), "far", timeout=120)
     board.es("stack", "rm", "far")
+
+
+def test_services_that_begin_to_share_a_cache_meet(lab, board):
+    volumes = {"live": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}}
+    board.es("stack", "deploy", "-c", project(lab, "meet", {"a": IDLE | on("m1"), "b": IDLE | on("w1")}), "meet", timeout=120)
+    services = {"a": IDLE | {"volumes": ["live:/live"]}, "b": IDLE | {"volumes": ["live:/live:ro"]}}
+    board.es("stack", "deploy", "-c", project(lab, "meet", services, volumes=volumes), "meet", timeout=120)
+    board.es("exec", "meet_a", "touch", "/live/frame")
+    assert board.es("exec", "meet_b", "ls", "/live") == "frame"
+    board.es("stack", "rm", "meet")
+
+
+def test_volume_is_moved_to_the_cache_as_advised(lab, board):
+    volumes = {"live": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}, "m1": {}, "w1": {}}
+    services = {node: IDLE | on(node) | {"volumes": [f"{node}:/data"]} for node in ("m1", "w1")}
+    board.es("stack", "deploy", "-c", project(lab, "apart", services, volumes=volumes), "apart", timeout=120)
+    services = {node: IDLE | {"volumes": [f"{node}:/data"]} for node in services}
+    board.es("stack", "deploy", "-c", project(lab, "apart", services, volumes=volumes), "apart", timeout=120)
+    services["m1"]["volumes"].append("live:/live")
+    services["w1"]["volumes"].append("live:/live:ro")
+    deploy = ("stack", "deploy", "-c", project(lab, "apart", services, volumes=volumes), "apart")
+    board.expect_refusal("`edgeswarm volume move apart_w1 m1`", *deploy)
+    board.es("volume", "move", "apart_w1", "m1", timeout=120)
+    board.es(*deploy, timeout=120)
+    board.es("exec", "apart_m1", "touch", "/live/frame")
+    assert board.es("exec", "apart_w1", "ls", "/live") == "frame"
+    board.es("stack", "rm", "apart")
+
+
+@pytest.mark.parametrize("old, new", ("ab", "ba"))
+def test_two_services_get_one_port_as_advised(lab, board, old, new):
+    name = f"port-{old}"
+    services = {old: IDLE | {"ports": ["8080:80"]}}
+    board.es("stack", "deploy", "-c", project(lab, name, services), name, timeout=120)
+    board.expect_refusal("`mode: host`", "stack", "deploy", "-c", project(lab, name, services | {new: services[old]}), name)
+    services = dict.fromkeys((new, old), IDLE | {"ports": [{"target": 80, "published": 8080, "mode": "host"}]})
+    board.es("stack", "deploy", "-c", project(lab, name, services), name, timeout=120)
+    assert board.placement(f"{name}_a") | board.placement(f"{name}_b") == {"m1": 1, "w1": 1}
+    board.es("stack", "rm", name)
 
 
 def test_run_before_the_first_deploy(lab, board):
@@ -56,9 +100,30 @@ def test_run_before_the_first_deploy(lab, board):
     board.es("stack", "rm", "fresh")
 
 
+def test_run_of_a_tool_is_no_release(lab, board):
+    """It leaves the history, the trial and a dependency that was rolled back as they are."""
+    for version in ("good", "bad"):
+        here = pathlib.Path(project(lab, "tools", {"db": IDLE | {"environment": {"V": version}},
+                                                   "dump": IDLE | {"profiles": ["tools"], "depends_on": ["db"]}})).parent
+        board.es("stack", "deploy", cwd=here, timeout=120)
+    for version in ("bad", "good"):
+        history = board.get("/edgeswarm/v1/stacks/tools/releases")
+        assert board.es("stack", "run", "dump", "echo", "dumped", cwd=here, timeout=120).endswith("dumped")
+        assert len(board.get("/edgeswarm/v1/stacks/tools/releases")) == len(history) and "tools_dump" not in board.es("service", "ls")
+        assert board.es("exec", "tools_db", "sh", "-c", "echo $V") == version
+        board.call("stack", "rollback", "tools", timeout=120)
+    board.es("stack", "rm", "tools")
+
+
 def test_network_with_dots(board):
     board.es("network", "create", "-d", "overlay", "example.com")
     board.es("network", "rm", "example.com")
+
+
+@pytest.mark.parametrize("end, name", [("\u00a0", "no-break space"), ("\u00a0# rows", "no-break space"), ("\u200b", "zero-width space")])
+def test_character_behind_a_mount_is_named(lab, board, end, name):
+    path = lab.write("pasted/compose.yaml", f"services:\n  web:\n    image: busybox\n    volumes:\n      - /srv/data:/data{end}\n")
+    board.expect_refusal(f"compose.yaml:5: the line has a {name}", "stack", "deploy", "-c", path, "pasted")
 
 
 @pytest.mark.parametrize("indent, name", [("\t", "tab"), ("\u00a0\u00a0", "no-break space")])
