@@ -187,7 +187,7 @@ std::string SharedData::remedy_for(const Service& service, const Locations& need
   if (std::ranges::none_of(needed | std::views::filter(is_away), is_fixed))
     return "run `edgeswarm volume move " + std::ranges::find_if(needed, is_away)->first + " " +
            state::hostname_of(draft_, home) + "`, and deploy again";
-  const std::string to_see_one = "to let it see one board, add a constraint";
+  const char* const to_see_one = "to let it see one board, add a constraint";
   // `stack run` copies a service without tasks, and has only one container.
   if (service.spec.mode.replicated && slot_count_of(service.spec.mode) == 0) return to_see_one;
   return std::string("to run it on each board, add `deploy: {mode: ") +

@@ -295,7 +295,12 @@ Result<CommandResult> remove_service(const RemoveService& command, Draft& draft,
   const Ref<Service> service = draft.service(command.id);
   if (!service) return not_found("service " + command.id.to_string() + " not found");
   if (service->spec.labels.contains(kStackLabel) && !is_one_off(*service->spec.task)) {
-    end_trial(draft, label_value(service->spec.labels, kStackLabel), context.wall);
+    // Going back would not bring a service back that the release lacks, such as the template of `stack run`.
+    const std::string stack = label_value(service->spec.labels, kStackLabel);
+    const Releases releases = releases_of(draft, stack);
+    if (!releases.empty() &&
+        std::ranges::contains(releases.back()->services, service->spec.name, &ServiceSpec::name))
+      end_trial(draft, stack, context.wall);
     remember_image(draft, service->spec);
   }
   leave_release(draft, *service);
