@@ -36,6 +36,17 @@ bool belongs_to_each_board(const std::string& path) {
          (is_system_file(path) && !is_system_path(path));
 }
 
+// `stack run` copies a service without tasks, and has only one container.
+bool is_template(const Service& service) {
+  return service.spec.mode.replicated && slot_count_of(service.spec.mode) == 0;
+}
+
+std::string make_global(const Service& service) {
+  return std::string("add `deploy: {mode: ") +
+         (service.spec.mode.replicated_job ? "global-job" : "global") +
+         "}`, under a new name if it exists";
+}
+
 }  // namespace
 
 std::set<NodeId> nodes_of(const state::Draft& draft, const Service& service,
@@ -106,8 +117,8 @@ std::set<NodeId> SharedData::nodes_with(const std::string& place, const Service*
   return nodes.empty() && writer != nullptr ? nodes_of(draft_, *writer) : nodes;
 }
 
-// Returns what other services write in these places. A user who keeps the service from a node knows
-// that it lacks what is there.
+// Returns what other services write in these places, except on nodes from which the user keeps the
+// service: `partial_views` reports that.
 SharedData::Locations SharedData::locate(const Service& service,
                                          const std::vector<BindSource>& places) const {
   const std::vector<std::string>& constraints = service.spec.task->placement.constraints;
@@ -152,6 +163,55 @@ std::string SharedData::unseen_by(const Service& service) const {
   return text_of(unseen);
 }
 
+// A writer that has not run yet will have its data where its constraints allow.
+std::set<NodeId> SharedData::nodes_kept_from(const Service& viewer, const Service& writer,
+                                             const std::string& place) const {
+  const TaskSpec& theirs = *writer.spec.task;
+  const bool is_apart = are_pinned_apart(draft_, *viewer.spec.task, theirs);
+  const std::set<NodeId> homes = nodes_with(place, &writer);
+  std::set<NodeId> nodes;
+  for (const state::Ref<Node>& node : draft_.nodes()) {
+    if (state::meets_constraints(viewer.spec.task->placement.constraints, *node)) continue;
+    if (is_apart ? state::meets_constraints(theirs.placement.constraints, *node)
+                 : homes.contains(node->id))
+      nodes.insert(node->id);
+  }
+  return nodes;
+}
+
+// Two writers of one path are pinned apart to have a copy each, but a pinned backup would be partial.
+std::vector<std::string> SharedData::partial_views(const StackRelease& release) const {
+  const auto is_of_stack = [&](const Member& one) {
+    return label_value(one.service->spec.labels, kStackLabel) == release.stack;
+  };
+  std::vector<std::string> warnings;
+  for (const Member& viewer : members_) {
+    if (viewer.service->spec.task->placement.constraints.empty() ||
+        std::ranges::contains(release.pruned, viewer.service->spec.name))
+      continue;
+    Locations hidden;
+    for (const Member& writer : members_) {
+      if (&writer == &viewer || !(is_of_stack(viewer) || is_of_stack(writer))) continue;
+      for (const BindSource& theirs : writer.places) {
+        const auto reads_it = [&](const BindSource& own) {
+          return covers(own, theirs) && !(own.is_written && own.path == theirs.path);
+        };
+        if (!theirs.is_written || std::ranges::none_of(viewer.places, reads_it)) continue;
+        std::set<NodeId> nodes = nodes_kept_from(*viewer.service, *writer.service, theirs.path);
+        if (!nodes.empty()) hidden[theirs.path].merge(nodes);
+      }
+    }
+    if (!hidden.empty())
+      warnings.push_back(
+          "service " + viewer.service->spec.name + " cannot see " + text_of(hidden) +
+          ", because its constraints keep it from there" +
+          (is_template(*viewer.service)
+               ? ""
+               : "; to run it on each board, remove them, and " + make_global(*viewer.service)));
+  }
+  return warnings;
+}
+
 Status SharedData::check_new_mounts(const Service* before, const Service& service) const {
   const std::vector<BindSource> places = shared_places(service, *service.spec.task);
   std::vector<BindSource> added = places;
@@ -188,11 +248,8 @@ std::string SharedData::remedy_for(const Service& service, const Locations& need
     return "run `edgeswarm volume move " + std::ranges::find_if(needed, is_away)->first + " " +
            state::hostname_of(draft_, home) + "`, and deploy again";
   const char* const to_see_one = "to let it see one board, add a constraint";
-  // `stack run` copies a service without tasks, and has only one container.
-  if (service.spec.mode.replicated && slot_count_of(service.spec.mode) == 0) return to_see_one;
-  return std::string("to run it on each board, add `deploy: {mode: ") +
-         (service.spec.mode.replicated_job ? "global-job" : "global") +
-         "}`, under a new name if it exists; " + to_see_one;
+  if (is_template(service)) return to_see_one;
+  return "to run it on each board, " + make_global(service) + "; " + to_see_one;
 }
 
 }  // namespace es::placement

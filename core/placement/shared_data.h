@@ -38,6 +38,9 @@ class SharedData {
   // Returns "/srv/apps/photos on pi-2, …": what others write, and what the running tasks of the service
   // mount, but cannot see. It is empty if they see all.
   std::string unseen_by(const Service& service) const;
+  // Returns a warning for each service whose constraints keep it from what another one writes in its
+  // mounts. Only what concerns the stack of `release` counts.
+  std::vector<std::string> partial_views(const StackRelease& release) const;
   // `before` is null for a new service. Errors: kPrecondition if `service` has a new mount, and the data
   // that it would need is on several nodes.
   Status check_new_mounts(const Service* before, const Service& service) const;
@@ -50,6 +53,8 @@ class SharedData {
   using Locations = std::map<std::string, std::set<NodeId>>;  // by path or name
 
   Locations locate(const Service& service, const std::vector<BindSource>& places) const;
+  std::set<NodeId> nodes_kept_from(const Service& viewer, const Service& writer,
+                                   const std::string& place) const;
   std::set<NodeId> nodes_with(const std::string& place, const Service* writer) const;
   std::string text_of(const Locations& locations) const;
   std::string remedy_for(const Service& service, const Locations& needed) const;

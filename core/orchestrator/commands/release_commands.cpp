@@ -340,6 +340,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
     ES_CHECK(check_shared_data(draft, scratch, requested));
+    result.warnings.append_range(placement::SharedData(scratch).partial_views(release));
     for (const ServiceSpec& spec : release.services)
       ES_CHECK(check_kept_volumes(draft, scratch, spec, result.warnings));
     if (changes_nothing(earlier, release)) {

@@ -1,6 +1,7 @@
 """What owners add to a project later works as under Compose."""
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -50,6 +51,25 @@ def test_new_reader_of_data_on_two_boards_is_refused(lab, board):
     services["backup"]["command"] = "ls /source"
     board.es("stack", "deploy", "-c", project(lab, "far", services), "far", timeout=120)
     board.es("stack", "rm", "far")
+
+
+def test_deploy_names_what_a_pinned_backup_cannot_see(lab, board):
+    top = pathlib.Path(lab.directory, "pinned")
+    for name in ("near", "far", "later"):
+        (top / name).mkdir(parents=True)
+
+    def unseen(name, services):
+        deploy = board.call("stack", "deploy", "--prune", "-c", project(lab, name, services), name, timeout=120)
+        assert deploy.returncode == 0, deploy.stderr
+        return re.findall(r"service (\S+) cannot see (.*?), because", " ".join(deploy.stderr.split()))
+    services = {name: IDLE | on(node) | {"volumes": [f"{top}/{name}:/data"]} for name, node in (("near", "m1"), ("far", "w1"))}
+    backup = IDLE | {"volumes": [f"{top}:/source:ro"]}
+    reader = IDLE | on("m1") | {"volumes": [f"{top}/later:/source:ro"]}
+    assert unseen("pin", services | {"backup": backup | on("m1"), "reader": reader}) == [("pin_backup", f"{top}/far on w1")]
+    assert sorted(unseen("app", {"db": IDLE | on("w1") | {"volumes": [f"{top}/later:/data"]}})) == [
+        ("pin_backup", f"{top}/later on w1"), ("pin_reader", f"{top}/later on w1")]
+    assert unseen("pin", services | {"backups": backup | {"deploy": IDLE["deploy"] | {"mode": "global"}}}) == []
+    board.es("stack", "rm", "pin", "app")
 
 
 def test_services_that_begin_to_share_a_cache_meet(lab, board):
