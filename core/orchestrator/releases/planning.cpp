@@ -45,6 +45,15 @@ void inherit_offered_builds(const Releases& earlier, StackRelease& release) {
   std::ranges::sort(release.offered_builds, {}, &OfferedBuild::name);
 }
 
+// A replaced release may have changed a pruned service, or taken its ports. Its new version counts as
+// started, because the update goes on until the service is removed.
+ServiceSpec spec_to_restore(const Draft& draft, const StackRelease& release, Service service) {
+  if (service.stopped_by != StoppedBy::kRelease) service.started_version = service.spec_version;
+  const bool goes_back = service.rollout && may_roll_back(service) &&
+                         undo_action(draft, release, service, false) == UndoAction::kRollBack;
+  return goes_back ? *service.previous_spec : service.spec;
+}
+
 // A service that the files do not name belongs to the release, too, unless it is pruned. One that
 // only a replaced release has added is always pruned, and so is one that it has stopped for that.
 void add_orphans(const Draft& draft, const Releases& earlier, bool prunes,
@@ -60,11 +69,7 @@ void add_orphans(const Draft& draft, const Releases& earlier, bool prunes,
       release.pruned.push_back(spec.name);
     } else if ((prunes && std::ranges::count(spared, spec.name) == 0) || has_given_way) {
       release.pruned.push_back(spec.name);
-      // A replaced release may have changed the service, or taken its ports.
-      const bool was_changed =
-          service->rollout && may_roll_back(*service) &&
-          undo_action(draft, release, *service, false) == UndoAction::kRollBack;
-      release.trial.pruned.push_back({service->id, was_changed ? *service->previous_spec : spec});
+      release.trial.pruned.push_back({service->id, spec_to_restore(draft, release, *service)});
     } else {
       release.services.push_back(spec);
       release.plans.push_back({.is_orphan = true, .is_step = service->is_skipped});
