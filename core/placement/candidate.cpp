@@ -132,7 +132,9 @@ std::optional<VacantSlot> vacancy_of(const state::Draft& draft, const state::Ref
   Resources held, largest;
   VacantSlot vacant;
   for (const state::Ref<Task>& task : tasks) {
-    will_return = will_return || state::needs_node(*task) || (is_stopped && task->is_suspended);
+    // A successor that has been rejected stays `ready` until its restart delay is over.
+    will_return = will_return || state::needs_node(*task) ||
+                  task->desired_state == TaskState::kReady || (is_stopped && task->is_suspended);
     if (task->node_id != node || state::needs_node(*task)) continue;
     largest = max_of(largest, task->spec->resources.reservations);
     if (state::holds_reservation(*task)) {
