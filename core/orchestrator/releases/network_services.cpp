@@ -35,11 +35,13 @@ std::vector<ReleaseRef> unchecked_releases(const state::Draft& draft, const std:
   return found;
 }
 
-// After a reboot, a task is still `running` while its node starts the container again.
+// A shutdown stops a task only until its node is back. After a power cut, a task is still `running` while
+// its node starts the container again.
 bool has_starting_task(const state::Draft& draft, const StackRelease& release, NodeId node) {
   return std::ranges::any_of(draft.tasks_of_node(node), [&](const state::Ref<Task>& task) {
-    return release.trial.is_network_service(task->service_name) &&
-           task->desired_state <= TaskState::kRunning &&
+    if (!release.trial.is_network_service(task->service_name)) return false;
+    if (task->may_resume()) return true;
+    return task->desired_state <= TaskState::kRunning &&
            (task->status.state < TaskState::kRunning || is_starting_again(task->status));
   });
 }
