@@ -65,10 +65,12 @@ def expect_applied(board, path, text="Applied bundle", *flags):
 
 
 def state_of(board):
-    """Changes with each commit, and each write to the data directory outside the store. There, a node also saves its
-    network state, up to a minute after a change."""
-    files = {path: path.stat().st_mtime_ns for pattern in ("*", "*/*", "images/*/*")
-             for path in pathlib.Path(board.data_dir).glob(pattern) if path.parent.name != "store"}
+    """Changes with each commit, and each write to the data directory, except for what a node saves by the clock: its network state in the
+    store, the history of its problems, and the logs of ended tasks."""
+    timed = ("store/", "problem-history", "saved-logs")
+    top = pathlib.Path(board.data_dir)
+    files = {(name, path.stat().st_mtime_ns) for pattern in ("*", "*/*", "images/*/*") for path in top.glob(pattern)
+             if not (name := str(path.relative_to(top))).startswith(timed)}
     return files, board.lab["m1"].metric("edgeswarm_raft_commit_index")
 
 
@@ -82,7 +84,8 @@ def expect_refused(board, path, reason, *flags):
     before = wait_until_no_writes(board)
     result = apply(board, path, *flags)
     assert result.returncode == 1 and reason in result.stderr, result.stdout + result.stderr
-    assert state_of(board) == before
+    files, commit_index = state_of(board)
+    assert (files ^ before[0], commit_index) == (set(), before[1])
 
 
 def wait_for_version(lab, version):
