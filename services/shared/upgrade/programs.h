@@ -12,7 +12,7 @@ namespace es::upgrade {
 
 // A program may be held in memory. This must fit a build with debug information.
 #ifdef __SANITIZE_ADDRESS__
-constexpr size_t kMaxProgramBytes = 512 << 20;  // the sanitizers' tables alone have 220 MB
+constexpr size_t kMaxProgramBytes = 1 << 30;  // the sanitizers' tables alone have 360 MB
 #else
 constexpr size_t kMaxProgramBytes = 256 << 20;
 #endif
