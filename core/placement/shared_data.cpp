@@ -179,7 +179,7 @@ std::set<NodeId> SharedData::nodes_kept_from(const Service& viewer, const Servic
   return nodes;
 }
 
-// Two writers of one path are pinned apart to have a copy each, but a pinned backup would be partial.
+// A pinned backup would be partial. A second writer of the same path is no view of the first one.
 std::vector<std::string> SharedData::partial_views(const StackRelease& release) const {
   const auto is_of_stack = [&](const Member& one) {
     return label_value(one.service->spec.labels, kStackLabel) == release.stack;
