@@ -14,6 +14,7 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
       backends_{system_, host_, tasks_, node_.member, membership, storage_, monitor_},
       api_(backends_, &context_, node_.log.with_component("api")),
       metrics_server_(node_, backends_) {
+  context_.expect_load = [this] { node_.images.expect_load(); };
   context_.mirrors = [this] {
     Member* const member = node_.member.get();
     return member != nullptr ? &member->local_mirrors() : nullptr;

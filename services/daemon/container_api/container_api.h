@@ -36,7 +36,8 @@ struct Context : api::Extension {
   std::function<runtime::ContainerRuntime*()> runtime;
   // The result is null outside a cluster. Do not keep it.
   std::function<mirrors::LocalMirrors*()> mirrors = [] { return nullptr; };
-  std::list<std::shared_ptr<Exec>> execs;  // the oldest first
+  std::function<void()> expect_load = [] {};  // see LocalImages::expect_load()
+  std::list<std::shared_ptr<Exec>> execs;     // the oldest first
   // By the ID of the exec: waits for the end of a command that no longer needs a job.
   std::map<std::string, loop::Readable> exec_ends;
   std::map<TaskId, std::unique_ptr<api::Subscription>> stop_deadlines;

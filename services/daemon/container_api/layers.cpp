@@ -133,6 +133,7 @@ void find_bases(const CallPtr& call, const std::set<std::string>& names) {
 }
 
 void list_layers(const CallPtr& call) {
+  context_of(call).expect_load();
   std::set<std::string> names;
   for (const auto& [key, value] : call->request.target.query) {
     if (key == "names" && !repository_of(value).empty() && names.size() < kMaxBaseNames)

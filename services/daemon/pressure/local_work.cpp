@@ -48,7 +48,7 @@ std::vector<wire::Incident> LocalWork::incidents() const {
 }
 
 void LocalWork::remove_image(images::Reclaim limit, const Done<void>& done) {
-  if (!ports_.images.may_collect()) return done(not_found("no image may go now"));
+  if (!ports_.images.may_collect(limit)) return done(not_found("no image may go now"));
   std::set<std::string> spared;
   for (const auto& [id, local] : ports_.tasks()) {
     if (local.task.desired_state > TaskState::kComplete) continue;

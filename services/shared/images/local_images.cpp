@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/config_archive.h"
+#include "platform/linux/os/cancellation.h"
 #include "services/shared/images/image_digests.h"
 #include "services/shared/images/platform_match.h"
 #include "services/shared/images/reference.h"
@@ -13,6 +14,7 @@ namespace {
 
 // A shorter prefix of an ID matches no image. It would hardly ever be unique.
 constexpr size_t kMinIdPrefixDigits = 2;
+constexpr Duration kMaxWaitForLoad = hours(24);
 
 }  // namespace
 
@@ -278,6 +280,13 @@ void LocalImages::watch(std::function<void(std::vector<StoredImage>)> on_change)
   on_change_(stored_images_of(stored_images_));
 }
 
+bool LocalImages::may_collect(Reclaim limit) const {
+  return !retention_.needed.empty() && loads_.empty() &&
+         (limit != Reclaim::kSuperseded || os::steady_now() >= expects_load_until_);
+}
+
+void LocalImages::expect_load() { expects_load_until_ = os::steady_now() + kMaxWaitForLoad; }
+
 void LocalImages::evict_oldest(Reclaim limit, const Done<void>& done,
                                const std::vector<std::string>& spared) {
   std::set<const ports::Image*> wanted;
@@ -403,6 +412,7 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
       [this, pipe, listener, fail](Result<std::vector<std::string>> loaded) {
         loads_.erase(pipe);
         if (!loaded.ok()) return fail(loaded.error());
+        expects_load_until_ = {};
         // The leader may not have heard yet that the marked copy of this image has gone.
         for (const std::string& name : *loaded) {
           if (const ports::Image* const image = find_image(name))

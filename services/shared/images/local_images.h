@@ -91,7 +91,12 @@ class LocalImages final : public ports::Images {
   // Returns at least as much as evict_oldest() could free, if it were called until it fails.
   uint64_t removable_bytes(Reclaim limit) const;
   // Returns true if the leader has said which images it needs, and no load relies on what is stored.
-  bool may_collect() const { return !retention_.needed.empty() && loads_.empty(); }
+  // An expected load counts only while there is room, and so only against Reclaim::kSuperseded.
+  bool may_collect(Reclaim limit) const;
+  // Call this when a client hears which layers are stored. It may download the rest for hours before
+  // its load begins, and would have to fetch again what is removed meanwhile. The next load that
+  // succeeds ends the wait, and so does a day without this call.
+  void expect_load();
   uint64_t evictions() const { return evictions_; }
 
   // Like unmount(from), but if its container has not changed the root file system, the next mount()
@@ -171,6 +176,7 @@ class LocalImages final : public ports::Images {
   std::map<TaskId, Use> used_;
   uint64_t mounts_ = 0;
   std::map<std::shared_ptr<layers::ChunkPipe>, uint64_t> loads_;  // with the IDs of their jobs
+  Instant expects_load_until_;
   ImageRetention retention_;
   std::function<void(std::vector<StoredImage>)> on_change_;
   std::function<void(const std::string& image_id)> on_mount_failure_;

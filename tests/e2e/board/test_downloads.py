@@ -122,6 +122,19 @@ def test_two_programs_in_one_repository(lab):
     assert lacking(unrelated) >= before
 
 
+def test_copied_base_outlasts_a_slow_download(lab):
+    """No service needs the copy, and the download takes longer than the ten seconds between two collections."""
+    new = random.Random("patient").randbytes(5_000_000)
+    publish(lab, *image(lab, "app", 1, runs=True), *image(lab, "patient", 1), *stack(lab, "app:1"))
+    tick(lab)
+    await_report(lab, "patient:1")
+    layers = [release_layer([*files_of("patient"), ("new", new)], 2)]
+    publish(lab, "-i", lab.write("patient.tar", archive_of_layers(layers, "patient:2")))
+    base = lab["m1"].get("/images/patient:1/json")["Id"]
+    assert sum(tick(lab, "m2", base=f"{lab.www.nginx}/slow")) < len(new) + 4 * FILE_BYTES
+    wait_for("the removal of the copy", lambda: all(one["Id"] != base for one in lab["m2"].get("/images/json")))
+
+
 def test_platforms_and_bound_directory(lab):
     for name, content in files_of("bound"):
         lab.write(f"project/{name}", content)

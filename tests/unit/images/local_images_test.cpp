@@ -343,6 +343,21 @@ TEST_CASE("a stalled upload blocks neither the next one nor a removal") {
   CHECK(std::filesystem::is_empty(node.dir.path() + "/images/temporary"));
 }
 
+TEST_CASE("until an expected load has succeeded, images go only for lack of room") {
+  if (!is_root()) return;
+  Node node;
+  ImageRetention retention;
+  retention.needed.emplace_back();
+  node.images->retain(retention);
+  CHECK(node.images->may_collect(Reclaim::kSuperseded));
+  node.images->expect_load();
+  CHECK(!node.load("no archive").ok());
+  CHECK(!node.images->may_collect(Reclaim::kSuperseded));
+  CHECK(node.images->may_collect(Reclaim::kUnneeded));
+  REQUIRE(node.load(docker_archive(TestImage())).ok());
+  CHECK(node.images->may_collect(Reclaim::kSuperseded));
+}
+
 TEST_CASE("the number of uploads is limited, and the next one is refused with the reason") {
   if (!is_root()) return;
   Node node;
