@@ -183,10 +183,8 @@ void LogProxy::send_task_names(std::string_view service_id, const http::Responde
         return fetch_task_names(endpoint, id);
       },
       [responder](const Result<Json>& names) {
-        responder.send(
-            names.ok()
-                ? http::Response{200, {{"Content-Type", "application/json"}}, json::print(*names)}
-                : http::error_response(502, names.error().message));
+        if (!names.ok()) return responder.send(http::error_response(502, names.error().message));
+        responder.send({200, {{"Content-Type", "application/json"}}, json::print(*names)});
       });
 }
 
